@@ -56,7 +56,7 @@ export interface BundleCounters {
   readonly fetched: number;
 }
 
-type Counted = { -readonly [name in Exclude<keyof BundleCounters, 'fetched'>]: number };
+type MutableCounters = { -readonly [name in Exclude<keyof BundleCounters, 'fetched'>]: number };
 
 /** Limit on instances that boot concurrently. No swarm is larger, so further connections are not legitimate. */
 const CONNECTIONS_MAX = 4096;
@@ -66,13 +66,13 @@ const IDLE_MS_MAX = 60_000;
 const REQUEST_MS_MAX = 30_000;
 const REPORT_BYTES_MAX = 32 * 1024;
 
-interface Served {
+interface ServerState {
   readonly bundle: ProgramBundle;
   readonly blocks: BlockList;
   readonly blocksText: string;
   readonly script: Buffer;
   readonly tracker: Tracker;
-  readonly counted: Counted;
+  readonly counted: MutableCounters;
 }
 
 /** spread.py is next to this module in the sources. tools/build.ts copies it next to the program in dist/. */
@@ -89,7 +89,7 @@ export const bundlePaths = async (bundle: ProgramBundle, token: string): Promise
 
 /** Starts the server. Fails with QUILT_BUNDLE_PORT if it cannot listen. */
 export async function serveBundle({ bundle, host, port, token, machines }: BundleServerInit): Promise<Result<BundleServer>> {
-  const counted: Counted = { served: 0, blocks: 0, bytes: 0, refused: 0, asked: 0 };
+  const counted: MutableCounters = { served: 0, blocks: 0, bytes: 0, refused: 0, asked: 0 };
   const blocks = await readBlockList(bundle);
   const encoded = encodeBlockList(blocks);
   const script = readSpreadScript();
@@ -127,18 +127,18 @@ export async function serveBundle({ bundle, host, port, token, machines }: Bundl
 }
 
 /** Returns the handler for paths below the token. The handler returns false for an unknown route. */
-function routesOf(served: Served): (rest: string, request: IncomingMessage, response: ServerResponse) => boolean {
+function routesOf(served: ServerState): (rest: string, request: IncomingMessage, response: ServerResponse) => boolean {
   const whole = bundleName(served.bundle);
   return (rest, request, response) => {
     if (request.method === 'POST') {
       if (rest !== 'peers') return false;
-      takeReport(served, request, response);
+      handlePeerReport(served, request, response);
       return true;
     }
     if (request.method !== 'GET' && request.method !== 'HEAD') return false;
     const block = /^block\/(\d{1,6})$/.exec(rest)?.[1];
     const range = block === undefined ? null : blockRange(served.blocks, Number(block));
-    if (rest === whole) answer(served, request, response);
+    if (rest === whole) sendBundle(served, request, response);
     else if (rest === 'spread.py') response.writeHead(200, { 'content-type': 'text/x-python' }).end(served.script);
     // Returns the client's public address, which most providers do not assign to any interface of the instance.
     else if (rest === 'address') response.writeHead(200).end((request.socket.remoteAddress ?? '').replace(/^::ffff:/, ''));
@@ -172,7 +172,7 @@ async function readBlockList({ path, sizeBytes }: ProgramBundle): Promise<BlockL
   return { sizeBytes, blockBytes, sha256 };
 }
 
-function takeReport({ tracker, blocks, counted }: Served, request: IncomingMessage, response: ServerResponse): void {
+function handlePeerReport({ tracker, blocks, counted }: ServerState, request: IncomingMessage, response: ServerResponse): void {
   const parts: Buffer[] = [];
   let sizeBytes = 0;
   request.on('data', (bytes: Buffer) => {
@@ -182,15 +182,15 @@ function takeReport({ tracker, blocks, counted }: Served, request: IncomingMessa
   });
   request.on('end', () => {
     const report = parseReport(Buffer.concat(parts).toString(), blocks.sha256.length);
-    const told = report && tracker.report(report, request.socket.remoteAddress ?? '', monotonicNowMs());
-    if (told === null) {
+    const trackerResponse = report && tracker.report(report, request.socket.remoteAddress ?? '', monotonicNowMs());
+    if (trackerResponse === null) {
       counted.refused += 1;
       response.writeHead(report === null ? 400 : 503).end();
-    } else response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(told));
+    } else response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(trackerResponse));
   });
 }
 
-function answer(served: Served, request: IncomingMessage, response: ServerResponse): void {
+function sendBundle(served: ServerState, request: IncomingMessage, response: ServerResponse): void {
   const { sizeBytes } = served.bundle;
   const from = firstByte(request.headers.range, sizeBytes);
   if (from === null) {
@@ -203,7 +203,7 @@ function answer(served: Served, request: IncomingMessage, response: ServerRespon
   send(served, response, from > 0 ? { ...part, status: 206, headers: partial } : { ...part, status: 200, headers });
 }
 
-interface Part {
+interface RangeResponse {
   readonly start: number;
   /** Inclusive. */
   readonly end: number;
@@ -212,7 +212,7 @@ interface Part {
   readonly counter: 'served' | 'blocks';
 }
 
-function send({ bundle, counted }: Served, response: ServerResponse, { start, end, status, headers, counter }: Part): void {
+function send({ bundle, counted }: ServerState, response: ServerResponse, { start, end, status, headers, counter }: RangeResponse): void {
   response.writeHead(status, { ...headers, 'content-length': end - start + 1 });
   if (response.req.method === 'HEAD') {
     response.end();

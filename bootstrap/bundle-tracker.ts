@@ -10,7 +10,7 @@ import { z } from 'zod';
 import { BLOCKS_MAX } from './bundle-blocks.ts';
 
 /** Limit on tracked instances, including any that a third party with the token impersonates. */
-const MACHINES_MAX = 4096;
+const INSTANCES_MAX = 4096;
 /** Maximum number of peers per response. Every report returns a new sample. */
 const PEERS_MAX = 16;
 /**
@@ -19,7 +19,7 @@ const PEERS_MAX = 16;
  */
 const LEASES_MAX = 8;
 /** While few instances are present, one instance may use much of the seed's bandwidth. */
-const LEASES_OF_ONE_MAX = 4;
+const LEASES_PER_INSTANCE_MAX = 4;
 const LEASE_MS_MAX = 30_000;
 /** An instance without a new block for this long may download from the seed what its peers should have provided. */
 const STUCK_MS = 3_000;
@@ -57,7 +57,7 @@ export interface PeerEntry {
   readonly have: string;
 }
 
-export interface TrackerAnswer {
+export interface TrackerResponse {
   readonly peers: readonly PeerEntry[];
   /** Blocks to download from the seed next. */
   readonly take: readonly number[];
@@ -78,12 +78,12 @@ export interface TrackerInit {
 
 export interface Tracker {
   /** Returns null if the limit on tracked instances is reached. */
-  report(report: PeerReport, fromAddress: string, nowMs: number): TrackerAnswer | null;
+  report(report: PeerReport, fromAddress: string, nowMs: number): TrackerResponse | null;
   /** Returns the number of instances that have completed the download. */
   complete(): number;
 }
 
-interface Machine {
+interface TrackedInstance {
   readonly host: string;
   readonly port: number | null;
   readonly have: Buffer;
@@ -109,19 +109,24 @@ export function parseReport(text: string, blockCount: number): PeerReport | null
 }
 
 const has = (bits: Buffer, block: number): boolean => (((bits[block >> 3] as number) >> (block & 7)) & 1) === 1;
-const nameOf = ({ host, port }: Machine): string => `${host}:${port}`;
+const nameOf = ({ host, port }: TrackedInstance): string => `${host}:${port}`;
 
 export function createTracker({ blockCount, expected, random }: TrackerInit): Tracker {
-  const machines = new Map<string, Machine>();
+  const machines = new Map<string, TrackedInstance>();
   const completed = new Set<string>();
   const blocks = Array.from({ length: blockCount }, (_, block) => block);
   const missingIn = (bits: Buffer): number[] => blocks.filter((block) => !has(bits, block));
 
   /** Returns further blocks that the instance may download from the seed. */
-  function give(machine: Machine, missing: readonly number[], sources: readonly Machine[], nowMs: number): number[] {
+  function assignBlocks(
+    machine: TrackedInstance,
+    missing: readonly number[],
+    sources: readonly TrackedInstance[],
+    nowMs: number,
+  ): number[] {
     const { leases, changedMs } = machine;
     const all = [...machines.values()].reduce((sum, each) => sum + each.leases.size, 0);
-    const share = Math.min(LEASES_OF_ONE_MAX, Math.max(1, Math.floor(LEASES_MAX / machines.size)));
+    const share = Math.min(LEASES_PER_INSTANCE_MAX, Math.max(1, Math.floor(LEASES_MAX / machines.size)));
     const count = Math.min(LEASES_MAX - all, share - leases.size);
     if (count <= 0) return [];
     const copies = missing
@@ -134,7 +139,7 @@ export function createTracker({ blockCount, expected, random }: TrackerInit): Tr
   }
 
   /** Samples peers, preferring those that have a missing block. The others may get one later, and can serve it if the seed disappears. */
-  function someOf(sources: readonly Machine[], missing: readonly number[]): PeerEntry[] {
+  function samplePeers(sources: readonly TrackedInstance[], missing: readonly number[]): PeerEntry[] {
     if (missing.length === 0) return [];
     const drawn = sources.map((each) => ({ ...each, order: random() + (missing.some((block) => has(each.have, block)) ? 0 : 1) }));
     drawn.sort((one, other) => one.order - other.order);
@@ -146,13 +151,13 @@ export function createTracker({ blockCount, expected, random }: TrackerInit): Tr
     report({ id, port, host, have, taking, avoid }, fromAddress, nowMs) {
       for (const [each, { seenMs }] of machines) if (nowMs - seenMs > SILENT_MS_MAX) machines.delete(each);
       const before = machines.get(id);
-      if (before === undefined && machines.size >= MACHINES_MAX) return null;
+      if (before === undefined && machines.size >= INSTANCES_MAX) return null;
       const bits = Buffer.from(have, 'hex');
       const missing = missingIn(bits);
       const kept = [...(before?.leases ?? [])].filter(
         ([block, sinceMs]) => taking.includes(block) && !has(bits, block) && nowMs - sinceMs <= LEASE_MS_MAX,
       );
-      const machine: Machine = {
+      const machine: TrackedInstance = {
         host: host ?? fromAddress.replace(/^::ffff:/, ''),
         port,
         have: bits,
@@ -161,13 +166,13 @@ export function createTracker({ blockCount, expected, random }: TrackerInit): Tr
         changedMs: before?.have.equals(bits) ? before.changedMs : nowMs,
       };
       machines.set(id, machine);
-      if (missing.length === 0 && completed.size < MACHINES_MAX) completed.add(id);
+      if (missing.length === 0 && completed.size < INSTANCES_MAX) completed.add(id);
       const avoided = new Set(avoid);
       const sources = [...machines.values()].filter((each) => each !== machine && each.port !== null && !avoided.has(nameOf(each)));
-      const take = give(machine, missing, sources, nowMs);
+      const take = assignBlocks(machine, missing, sources, nowMs);
       machines.set(id, { ...machine, leases: new Map([...kept, ...take.map((block) => [block, nowMs] as const)]) });
       const pauseS = Math.max(PAUSE_S_MIN, machines.size / REPORTS_PER_S_MAX);
-      return { peers: someOf(sources, missing), take, complete: completed.size, expected, pauseS };
+      return { peers: samplePeers(sources, missing), take, complete: completed.size, expected, pauseS };
     },
   };
 }

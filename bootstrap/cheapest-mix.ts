@@ -26,7 +26,7 @@ export interface MixOffer {
   readonly usdPerEndpoint: number;
 }
 
-export interface MixNeed {
+export interface MixRequirements {
   readonly cores: number;
   readonly endpoints: number;
   /** Minimum capacity per area, summed over its regions (written `cloud:region`). A region may belong to several areas. */
@@ -38,7 +38,7 @@ export interface MixNeed {
 
 export interface MixArea {
   readonly name: string;
-  readonly places: readonly string[];
+  readonly regions: readonly string[];
   readonly cores: number;
   readonly endpoints: number;
 }
@@ -62,23 +62,23 @@ const OFFERS_MAX = 400;
 
 export interface OfferInit {
   /** Regions to make offers for, as `cloud:region`. */
-  readonly places: readonly string[];
+  readonly regions: readonly string[];
   readonly runS: number;
   readonly endpointsPerCore: number;
   readonly egressBps?: number;
   /** Whether each instance has a public address. */
   readonly hasAddress: boolean;
   /** Fraction of the advertised network bandwidth that endpoints may use, from 0 to 1. */
-  readonly networkShareMax: number;
+  readonly networkUtilizationMax: number;
 }
 
-export function offersOf(tables: ReadonlyMap<string, PriceTable>, init: OfferInit): readonly MixOffer[] {
-  const { runS, endpointsPerCore, egressBps = UPLINK_BPS_DEFAULT, hasAddress, networkShareMax } = init;
+export function buildMixOffers(tables: ReadonlyMap<string, PriceTable>, init: OfferInit): readonly MixOffer[] {
+  const { runS, endpointsPerCore, egressBps = UPLINK_BPS_DEFAULT, hasAddress, networkUtilizationMax } = init;
   const offers: MixOffer[] = [];
   for (const table of tables.values()) {
     for (const place of table.regions) {
       const { region, egressUsdPerGB } = place;
-      if (!init.places.includes(`${table.provider}:${region}`)) continue;
+      if (!init.regions.includes(`${table.provider}:${region}`)) continue;
       for (const machine of table.machines.filter((each) => each.region === region && !each.isShared && !each.isNamedOnly)) {
         const { machineType, vcpus, networkGbitS = 0, onDemandUsdPerHour, spotUsdPerHour } = machine;
         const common = {
@@ -86,7 +86,7 @@ export function offersOf(tables: ReadonlyMap<string, PriceTable>, init: OfferIni
           region,
           machineType,
           cores: vcpus,
-          endpointsMax: Math.floor(Math.min(endpointsPerCore * vcpus, (networkGbitS * 1e9 * networkShareMax) / egressBps)),
+          endpointsMax: Math.floor(Math.min(endpointsPerCore * vcpus, (networkGbitS * 1e9 * networkUtilizationMax) / egressBps)),
           usdPerEndpoint: (egressBytes(1, runS, egressBps) / GB_BYTES) * egressUsdPerGB,
         };
         const besideUsd = hoursUsd(diskUsdPerHour(table, place), runS) + (hasAddress ? addressUsd(place, runS) : 0);
@@ -103,29 +103,29 @@ export function offersOf(tables: ReadonlyMap<string, PriceTable>, init: OfferIni
  * Fails with QUILT_MIX_NEED (an invalid number, or too many offers), QUILT_MIX_NONE (no offer, or no sufficient mix) or
  * QUILT_MIX_SOLVER.
  */
-export async function cheapestMix(offers: readonly MixOffer[], need: MixNeed, solve: IntegerProgramSolver): Promise<Result<Mix>> {
-  const wrong = wrongIn(offers, need);
+export async function cheapestMix(offers: readonly MixOffer[], need: MixRequirements, solve: IntegerProgramSolver): Promise<Result<Mix>> {
+  const wrong = validateInput(offers, need);
   if (wrong !== null) return fail(wrong);
   const solved = offers.length === 0 ? ok(null) : await solve(programText(offers, need));
   if (!solved.ok) return solved;
-  if (solved.value === null) return fail(noMix(offers, need));
+  if (solved.value === null) return fail(infeasibleProblem(offers, need));
   const values = solved.value;
   const at = (name: string): number => Math.round(values.get(name) ?? 0);
   const all = offers.map((offer, index) => ({ offer, machines: at(`m${index}`), endpoints: at(`e${index}`) }));
-  const broken = brokenNeeds(all, need);
+  const broken = unmetRequirements(all, need);
   if (broken.length > 0) {
     const message = `the solver's solution violates these constraints: ${broken.join('; ')}`;
     return fail({ code: 'QUILT_MIX_SOLVER', message, hint: 'specify the instances with --on, and report this as a bug' });
   }
   const parts = all.filter(({ machines }) => machines > 0);
-  return ok({ parts, totalUsd: costOf(parts) });
+  return ok({ parts, totalUsd: mixCostUsd(parts) });
 }
 
-export const costOf = (parts: readonly MixPart[]): number =>
+export const mixCostUsd = (parts: readonly MixPart[]): number =>
   parts.reduce((sum, { offer, machines, endpoints }) => sum + machines * offer.usdPerMachine + endpoints * offer.usdPerEndpoint, 0);
 
 /** Describes each requirement that these parts do not meet. */
-export function brokenNeeds(parts: readonly MixPart[], need: MixNeed): string[] {
+export function unmetRequirements(parts: readonly MixPart[], need: MixRequirements): string[] {
   const sum = (of: (part: MixPart) => number, within: readonly MixPart[] = parts): number =>
     within.reduce((total, part) => total + of(part), 0);
   const coresOf = ({ offer, machines }: MixPart): number => offer.cores * machines;
@@ -139,21 +139,21 @@ export function brokenNeeds(parts: readonly MixPart[], need: MixNeed): string[] 
     broken.push('endpoint capacity per instance');
   const spot = parts.filter(({ offer }) => offer.market === 'spot');
   if (100 * sum(coresOf, spot) > need.spotPercentMax * sum(coresOf)) broken.push(`at most ${need.spotPercentMax} % spot`);
-  for (const { name, places, cores, endpoints } of need.areas) {
-    const there = parts.filter(({ offer }) => places.includes(placeOf(offer)));
+  for (const { name, regions, cores, endpoints } of need.areas) {
+    const there = parts.filter(({ offer }) => regions.includes(regionKeyOf(offer)));
     if (sum(coresOf, there) < cores) broken.push(`${cores} cores in ${name}`);
     if (sum(endpointsOf, there) < endpoints) broken.push(`${endpoints} endpoints in ${name}`);
   }
   return broken;
 }
 
-const placeOf = ({ cloud, region }: MixOffer): string => `${cloud}:${region}`;
+const regionKeyOf = ({ cloud, region }: MixOffer): string => `${cloud}:${region}`;
 
 /** Renders the program in CPLEX LP format. For offer i, `mi` is the instance count and `ei` the endpoint count. */
-function programText(offers: readonly MixOffer[], need: MixNeed): string {
+function programText(offers: readonly MixOffer[], need: MixRequirements): string {
   const machines = (weight: (offer: MixOffer) => number): Term[] => offers.map((offer, index) => [weight(offer), `m${index}`]);
   const endpoints = (weight: (offer: MixOffer) => number): Term[] => offers.map((offer, index) => [weight(offer), `e${index}`]);
-  const inArea = (area: MixArea, offer: MixOffer): number => (area.places.includes(placeOf(offer)) ? 1 : 0);
+  const inArea = (area: MixArea, offer: MixOffer): number => (area.regions.includes(regionKeyOf(offer)) ? 1 : 0);
   const rows: ReadonlyArray<readonly [Term[], '>=' | '<=', number]> = [
     [machines(({ cores }) => cores), '>=', need.cores],
     [endpoints(() => 1), '>=', need.endpoints],
@@ -197,7 +197,7 @@ type Term = readonly [weight: number, name: string];
 const sumText = (terms: readonly Term[]): string =>
   terms.map(([weight, name]) => `${weight < 0 ? '-' : '+'} ${Math.abs(weight)} ${name}`).join('\n  ');
 
-function wrongIn(offers: readonly MixOffer[], need: MixNeed): Problem | null {
+function validateInput(offers: readonly MixOffer[], need: MixRequirements): Problem | null {
   const wrong = (message: string, hint: string): Problem => ({ code: 'QUILT_MIX_NEED', message, hint });
   if (offers.length > OFFERS_MAX)
     return wrong(`${offers.length} offers are too many to choose from`, `specify regions to reduce the offers to at most ${OFFERS_MAX}`);
@@ -211,13 +211,13 @@ function wrongIn(offers: readonly MixOffer[], need: MixNeed): Problem | null {
   return null;
 }
 
-function noMix(offers: readonly MixOffer[], { machinesMax, areas }: MixNeed): Problem {
-  const offered = new Set(offers.map(placeOf));
-  const empty = areas.find(({ places, cores, endpoints }) => cores + endpoints > 0 && !places.some((place) => offered.has(place)));
+function infeasibleProblem(offers: readonly MixOffer[], { machinesMax, areas }: MixRequirements): Problem {
+  const offered = new Set(offers.map(regionKeyOf));
+  const empty = areas.find(({ regions, cores, endpoints }) => cores + endpoints > 0 && !regions.some((place) => offered.has(place)));
   const message =
     empty === undefined
       ? `no mix of ${offers.length} offers meets the requirements with at most ${machinesMax} instances`
-      : `no instance type is available in ${empty.name} (${empty.places.join(', ')})`;
+      : `no instance type is available in ${empty.name} (${empty.regions.join(', ')})`;
   return {
     code: 'QUILT_MIX_NONE',
     message,

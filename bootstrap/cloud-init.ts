@@ -9,10 +9,10 @@
 
 import { fail, ok, type Result } from '../node/base/errors.ts';
 import { type CommitteeBoot, mirrorSteps, receiveSteps } from './committee-boot.ts';
-import { AGAIN_UNIT, againUnit, everyBoot, killTimer } from './kill-timer.ts';
+import { bootCommand, killTimer, REBOOT_UNIT, rebootUnit } from './kill-timer.ts';
 
 /** Parameters for peer-to-peer download of the bundle, which instances try before the bundle URLs. */
-export interface BootSpread {
+export interface PeerDownloadConfig {
   /** Base URL on the seed, including the token. It serves spread.py, the block list, the blocks and the tracker. */
   readonly url: string;
   /** Hex-encoded hash of spread.py. */
@@ -30,7 +30,7 @@ export interface DownloadBoot extends CommonBoot {
   /** URLs that are tried in order, for several rounds: a signed URL of the artifact store, the seed, and seeds elsewhere. */
   readonly bundleUrls: readonly string[];
   /** If absent, every instance downloads the whole bundle from `bundleUrls`. */
-  readonly spread?: BootSpread;
+  readonly spread?: PeerDownloadConfig;
   /**
    * URL that returns the instance's public address (most providers assign it to no interface), and the port to announce
    * with it. If absent, the instance announces its listen address.
@@ -49,7 +49,7 @@ export interface CommonBoot {
    * Whether the provider deletes the instance and all its billed resources after `killAfterS`. It does not do so for an
    * instance that has powered itself off, whose disk and address would still be billed.
    */
-  readonly isDeletedByVendor?: boolean;
+  readonly isDeletedByProvider?: boolean;
   /** The node's `--label` values, such as region and vendor. */
   readonly labels: Readonly<Record<string, string>>;
   /** Extra arguments for `join`, such as `--listen` and its value. */
@@ -64,24 +64,25 @@ const FETCH_PAUSE_S = 6;
 const FETCH_S_MAX = 300;
 
 /** Exceeds the worst case under spread.py's own limits: downloading, seeding, and one step of each that has just started. */
-const SPREAD_S_MAX = 1020;
+const PEER_DOWNLOAD_S_MAX = 1020;
 
 /** Delay of the kill timer where the provider deletes instances, so that the timer only fires if the provider failed to. */
-const VENDOR_FIRST_S = 900;
+const PROVIDER_DELETE_GRACE_S = 900;
 
 /** Quotes any text as a single POSIX shell word (POSIX.1-2017, XCU 2.2.2). */
-export const shellWord = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
+export const shellQuote = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 
 /** Returns the seconds from boot until the kill timer fires. */
-const killAfter = ({ killAfterS, isDeletedByVendor = false }: BootInit): number => killAfterS + (isDeletedByVendor ? VENDOR_FIRST_S : 0);
+const killAfter = ({ killAfterS, isDeletedByProvider = false }: BootInit): number =>
+  killAfterS + (isDeletedByProvider ? PROVIDER_DELETE_GRACE_S : 0);
 
 /** Returns shell commands that download bundle.tar.gz from peers. Without python3, or on any failure, they leave no file. */
-function spreadSteps({ url, scriptSha256, blocksSha256, listen }: BootSpread): string {
+function peerDownloadSteps({ url, scriptSha256, blocksSha256, listen }: PeerDownloadConfig): string {
   const flags = ['--seed', url, '--blocks', blocksSha256, '--out', 'bundle.tar.gz', ...(listen === null ? [] : ['--listen', listen])];
   return `
 spread() {
-  command -v python3 >/dev/null && fetch ${shellWord(`${url}/spread.py`)} spread.py && hasHash ${shellWord(scriptSha256)} spread.py || return 1
-  timeout --foreground -k 5 ${SPREAD_S_MAX} python3 -I -B spread.py ${flags.map(shellWord).join(' ')}
+  command -v python3 >/dev/null && fetch ${shellQuote(`${url}/spread.py`)} spread.py && hasHash ${shellQuote(scriptSha256)} spread.py || return 1
+  timeout --foreground -k 5 ${PEER_DOWNLOAD_S_MAX} python3 -I -B spread.py ${flags.map(shellQuote).join(' ')}
 }
 spread; code=$?
 if hasHash "$wanted" bundle.tar.gz; then isFetched=yes; else say "no bundle from other machines (code $code)"; rm -f bundle.tar.gz; fi
@@ -90,24 +91,24 @@ rm -f spread.py`;
 
 /** Returns shell commands that set $announce to arguments for `join`, or leave it empty if the response is not an address. */
 const announceSteps = ({ url, port }: NonNullable<DownloadBoot['announce']>): string => `announce=
-if fetch ${shellWord(url)} address; then
+if fetch ${shellQuote(url)} address; then
   address=$(head -c 45 address)
   case "$address" in '' | *[!0-9.]*) say "no address that others see: $address" ;; *) announce="--announce /ip4/$address/tcp/${port}" ;; esac
 fi
 `;
 
 /** Returns shell commands that write the ticket and download bundle.tar.gz with the expected hash, or exit. */
-const downloadSteps = ({ ticket, bundleUrls, spread }: DownloadBoot): string => `printf '%s\\n' ${shellWord(ticket)} >ticket
+const downloadSteps = ({ ticket, bundleUrls, spread }: DownloadBoot): string => `printf '%s\\n' ${shellQuote(ticket)} >ticket
 
 fetch() {
   if command -v curl >/dev/null; then curl --silent --show-error --fail --location --connect-timeout 10 --max-time ${FETCH_S_MAX} --continue-at - --output "$2" "$1"
   else wget --quiet --timeout=30 --continue --output-document="$2" "$1"; fi
 }
 size() { if [ -f bundle.tar.gz ]; then wc -c <bundle.tar.gz; else echo 0; fi; }
-isFetched=no${spread === undefined ? '' : spreadSteps(spread)}
+isFetched=no${spread === undefined ? '' : peerDownloadSteps(spread)}
 round=1
 while [ "$isFetched" = no ] && [ "$round" -le ${FETCH_ROUNDS} ]; do
-  for url in ${bundleUrls.map(shellWord).join(' ')}; do
+  for url in ${bundleUrls.map(shellQuote).join(' ')}; do
     before=$(size)
     fetch "$url" bundle.tar.gz; code=$?
     if hasHash "$wanted" bundle.tar.gz; then isFetched=yes; break; fi
@@ -130,38 +131,38 @@ function beforeJoinSteps(init: BootInit): string {
 }
 
 const POWER_OFF = 'say "the end, exit $code: power off"; sync; poweroff || shutdown -P now || systemctl poweroff --force';
-const LEFT_TO_VENDOR = 'say "the end, exit $code: the launch or the vendor deletes this machine"; sync';
+const LEAVE_TO_PROVIDER = 'say "the end, exit $code: the launch or the vendor deletes this machine"; sync';
 
 /**
  * Writes to the serial console, which the provider shows even if login is impossible. The write has a timeout because
  * it can block when the console has no reader.
  */
-const TELL = `[ ! -w /dev/console ] || printf '%s\\n' "$*" | timeout 5 sed 's/^/quilt-swarm: /' >/dev/console`;
+const WRITE_TO_CONSOLE = `[ ! -w /dev/console ] || printf '%s\\n' "$*" | timeout 5 sed 's/^/quilt-swarm: /' >/dev/console`;
 const LAST_LINES = 8;
 
 /** Returns the script from after the kill timer until shutdown. Only cloud instances write to the console. */
-function bootSteps(init: BootInit, isRented: boolean): string {
-  const { bundleSha256, labels, joinFlags, folder, isDeletedByVendor } = init;
+function bootSteps(init: BootInit, isCloudInstance: boolean): string {
+  const { bundleSha256, labels, joinFlags, folder, isDeletedByProvider } = init;
   const flags = [...Object.entries(labels).flatMap(([name, value]) => ['--label', `${name}=${value}`]), ...joinFlags];
   return `umask 077
-folder=${shellWord(folder)}
+folder=${shellQuote(folder)}
 mkdir -p "$folder" && cd "$folder" || { poweroff; exit 1; }
 folder=$PWD
 exec >>"$folder/boot.log" 2>&1
-tell() { ${isRented ? TELL : ':'}; }
+tell() { ${isCloudInstance ? WRITE_TO_CONSOLE : ':'}; }
 say() { line="$(date -u +%FT%TZ) $*"; echo "$line"; tell "$line"; }
 # Ends the machine however this script ends: done, failed, or told to stop.
-leave() { code=$?; trap - EXIT; [ "$code" = 0 ] || tell "$(tail -n ${LAST_LINES} "$folder/boot.log")"; ${isDeletedByVendor ? LEFT_TO_VENDOR : POWER_OFF}; exit "$code"; }
+leave() { code=$?; trap - EXIT; [ "$code" = 0 ] || tell "$(tail -n ${LAST_LINES} "$folder/boot.log")"; ${isDeletedByProvider ? LEAVE_TO_PROVIDER : POWER_OFF}; exit "$code"; }
 trap leave EXIT
 trap 'exit 143' TERM INT HUP
-wanted=${shellWord(bundleSha256)}
+wanted=${shellQuote(bundleSha256)}
 hasHash() { [ -f "$2" ] && echo "$1  $2" | sha256sum --check --status; }
 ${'committee' in init ? uploadSteps(init.committee) : downloadSteps(init)}
 say 'bundle fetched, hash as ordered'
 tar -xzf bundle.tar.gz || { say 'the bundle cannot be unpacked'; exit 1; }
 ulimit -n 1048576 2>/dev/null || ulimit -n "$(ulimit -H -n)"
 ${beforeJoinSteps(init)}say 'joining'
-./runtime/node dist/quilt-swarm.mjs join @ticket --data "$folder/data" ${flags.map(shellWord).join(' ')} $announce &
+./runtime/node dist/quilt-swarm.mjs join @ticket --data "$folder/data" ${flags.map(shellQuote).join(' ')} $announce &
 node=$!
 trap 'kill -TERM "$node"; wait "$node"; exit 143' TERM INT HUP
 wait "$node"
@@ -179,16 +180,16 @@ export const bootScript = (init: BootInit): string =>
  * provider's limit, or QUILT_BOOT if a value is invalid.
  */
 export function renderUserData(init: BootInit, userDataBytesMax: number): Result<string> {
-  const wrong = wrongValue(init);
+  const wrong = validateBootInit(init);
   if (wrong !== null) return fail({ code: 'QUILT_BOOT', message: wrong });
-  const { folder, isDeletedByVendor = false } = init;
+  const { folder, isDeletedByProvider = false } = init;
   const scriptPath = `${folder}/boot.sh`;
   const script = { path: scriptPath, owner: 'root:root', permissions: '0700', content: `#!/bin/sh\n${bootSteps(init, true)}` };
-  const unit = { path: `/etc/systemd/system/${AGAIN_UNIT}`, content: againUnit(folder) };
+  const unit = { path: `/etc/systemd/system/${REBOOT_UNIT}`, content: rebootUnit(folder) };
   const config = {
-    bootcmd: [['sh', '-c', everyBoot(killAfter(init), folder)]],
-    write_files: isDeletedByVendor ? [script] : [script, unit],
-    runcmd: [...(isDeletedByVendor ? [] : [['systemctl', '--quiet', 'enable', AGAIN_UNIT]]), ['sh', scriptPath]],
+    bootcmd: [['sh', '-c', bootCommand(killAfter(init), folder)]],
+    write_files: isDeletedByProvider ? [script] : [script, unit],
+    runcmd: [...(isDeletedByProvider ? [] : [['systemctl', '--quiet', 'enable', REBOOT_UNIT]]), ['sh', scriptPath]],
   };
   const text = `#cloud-config\n${JSON.stringify(config, null, 1)}\n`;
   const sizeBytes = Buffer.byteLength(text);
@@ -197,7 +198,7 @@ export function renderUserData(init: BootInit, userDataBytesMax: number): Result
   return fail({ code: 'QUILT_USER_DATA_SIZE', message, hint: 'use fewer labels, fewer seeds in the ticket, or fewer bundle URLs' });
 }
 
-function wrongValue(init: BootInit): string | null {
+function validateBootInit(init: BootInit): string | null {
   const { bundleSha256, killAfterS, folder } = init;
   const { bundleUrls = [], spread, announce }: Partial<DownloadBoot> = init;
   if (!Number.isSafeInteger(killAfterS) || killAfterS < 1) return `invalid kill timer: ${killAfterS} s`;

@@ -13,7 +13,7 @@ import type { PublicPrices } from './prices/table.ts';
  * The reason why a provider rejected a request. It decides whether the launch falls back to another zone, type or
  * market, or is rolled back.
  */
-export type RefusalCause =
+export type CloudErrorCause =
   | 'capacity'
   | 'quota'
   | 'throttled'
@@ -23,14 +23,14 @@ export type RefusalCause =
   | 'invalid'
   | 'unreachable'
   | 'vendor';
-export interface Refusal extends Problem {
-  readonly cause: RefusalCause;
+export interface CloudError extends Problem {
+  readonly cause: CloudErrorCause;
 }
 
 export type Market = 'on-demand' | 'spot';
 
 /** One part of a launch: a number of instances of one type in one region. */
-export interface LaunchOrder {
+export interface CloudLaunchRequest {
   /** Tagged on every resource of the run, so that `reap` can find it. */
   readonly runId: string;
   /** Identifies the request within its run and, with `runId`, makes it idempotent. At most 20 characters from a-z, 0-9 and '-'. */
@@ -68,11 +68,12 @@ export interface LaunchOrder {
 }
 
 /** Returns the TCP ports that the firewall opens for a launch request's instances. */
-export const openPortsOf = ({ meshPort, bundlePort = 0 }: LaunchOrder): number[] => [meshPort, bundlePort].filter((port) => port > 0);
+export const openPortsOf = ({ meshPort, bundlePort = 0 }: CloudLaunchRequest): number[] =>
+  [meshPort, bundlePort].filter((port) => port > 0);
 
 /** Name suffixes of a run's firewalls in a region: one for the load instances and one for the committee. */
 export const FIREWALL_SUFFIXES = ['', '-committee'] as const;
-export const firewallSuffixOf = ({ bundlePort }: LaunchOrder): string => FIREWALL_SUFFIXES[bundlePort === undefined ? 0 : 1];
+export const firewallSuffixOf = ({ bundlePort }: CloudLaunchRequest): string => FIREWALL_SUFFIXES[bundlePort === undefined ? 0 : 1];
 
 export type InstanceState = 'pending' | 'running' | 'stopping' | 'gone';
 
@@ -102,9 +103,9 @@ export interface LaunchPlan {
 /** `instances` may hold fewer than requested. `errors` then gives the reasons, and the caller either continues or rolls back. */
 export interface LaunchOutcome {
   readonly instances: readonly Instance[];
-  readonly refusals: readonly Refusal[];
+  readonly errors: readonly CloudError[];
   /** True if a response was lost, so instances may exist that are not in `instances`. */
-  readonly isUnclear?: boolean;
+  readonly isAmbiguous?: boolean;
 }
 
 export interface InstanceFilter {
@@ -117,7 +118,7 @@ export interface InstanceFilter {
  * A tagged resource that is created for instances: an address, a security group or a disk. It can outlive them, and
  * addresses and disks are then still billed.
  */
-export interface Surrounding {
+export interface NetworkResource {
   readonly kind: 'address' | 'group' | 'disk';
   readonly id: string;
   readonly runId: string;
@@ -130,8 +131,8 @@ export interface Surrounding {
  * deleted or being deleted.
  */
 export interface TerminateOutcome {
-  readonly ended: readonly string[];
-  readonly refusals: readonly Refusal[];
+  readonly terminated: readonly string[];
+  readonly errors: readonly CloudError[];
 }
 
 /** One line of `doctor --cloud NAME`. */
@@ -145,26 +146,26 @@ export interface CloudFinding {
 
 export interface Cloud {
   /** True if `list` is strongly consistent, so a single empty list proves that no instance remains. */
-  readonly listsAtOnce?: boolean;
+  readonly hasConsistentList?: boolean;
   /**
    * Checks everything that can be checked at no cost: region, instance type, user data size and credentials. `earlier`
    * holds the preceding requests of the same launch at this provider, which count against the same quotas.
    */
-  validate(order: LaunchOrder, earlier?: readonly LaunchOrder[]): Promise<readonly Refusal[]>;
-  plan(order: LaunchOrder): LaunchPlan;
+  validate(request: CloudLaunchRequest, earlier?: readonly CloudLaunchRequest[]): Promise<readonly CloudError[]>;
+  plan(request: CloudLaunchRequest): LaunchPlan;
   /**
    * Launches in batches, with limited concurrency. An abort stops further calls; instances created until then are in
    * the outcome or are found by `list`.
    */
-  launch(order: LaunchOrder, signal: AbortSignal): Promise<LaunchOutcome>;
+  launch(request: CloudLaunchRequest, signal: AbortSignal): Promise<LaunchOutcome>;
   list(filter: InstanceFilter): Promise<Result<readonly Instance[]>>;
   /**
    * Returns the provider's termination reason by instance ID, omitting instances that have none. Absent if the provider
    * never reports reasons.
    */
-  readonly whyEnded?: (region: string, ids: readonly string[]) => Promise<Result<ReadonlyMap<string, string>>>;
+  readonly terminationReasons?: (region: string, ids: readonly string[]) => Promise<Result<ReadonlyMap<string, string>>>;
   /** Lists the addresses, groups and disks of all quilt-swarm runs in the region. Absent if the provider only has instances. */
-  readonly surroundings?: (region: string) => Promise<Result<readonly Surrounding[]>>;
+  readonly listNetworkResources?: (region: string) => Promise<Result<readonly NetworkResource[]>>;
   /**
    * Terminates these instances. Once the run has none left in the region, also releases its groups, addresses, disks
    * and keys. An unlisted ID may belong to a new instance, so an eventually consistent provider either terminates it
@@ -197,9 +198,9 @@ export interface CloudComponents {
   /** Returns a number in [0, 1), for retry jitter. */
   readonly random: () => number;
   /** Receives progress messages for the user while the provider is slow. */
-  readonly say?: (sentence: string) => void;
+  readonly onProgress?: (sentence: string) => void;
   /** Prompts for one line at the terminal. Returns null without a terminal. */
-  readonly askLine?: (question: string) => Promise<string | null>;
+  readonly prompt?: (question: string) => Promise<string | null>;
 }
 
 export interface CloudType {
@@ -211,7 +212,7 @@ export interface CloudType {
    * the provider enforces a time limit. 'credential': the instance calls the API with a restricted credential.
    * 'process': it is a process that exits.
    */
-  readonly selfEnd: 'shutdown' | 'max-run-duration' | 'credential' | 'process';
+  readonly selfTermination: 'shutdown' | 'max-run-duration' | 'credential' | 'process';
   /** Maximum size of the user data before encoding. */
   readonly userDataBytesMax: number;
   readonly markets: readonly Market[];
@@ -221,7 +222,7 @@ export interface CloudType {
    * Returns the minimum permissions for a launch in the provider's policy format, derived from the table of API calls.
    * Absent if the provider has no permissions.
    */
-  readonly leastRights?: () => string;
+  readonly minimumPermissions?: () => string;
   /** Fetches the current public prices for a region, without an account. May take minutes. Absent if the provider publishes none. */
   readonly publicPrices?: (components: Pick<CloudComponents, 'environment'>, region: string) => Promise<Result<PublicPrices>>;
   /**
@@ -230,7 +231,7 @@ export interface CloudType {
    */
   readonly architectureOf?: (machineType: string) => 'amd64' | 'arm64';
   /** Whether spot instances get an interruption notice that `join --watch-notice NAME` can receive. */
-  readonly hasNotice?: boolean;
+  readonly hasInterruptionNotice?: boolean;
   /**
    * Whether an instance has its reserved address from its first packet. Otherwise the address is attached as the launch
    * request completes.
@@ -243,7 +244,7 @@ export interface CloudType {
    * launch record stores them, so that `reap` finds the hosts from any folder. They must hold no secrets and nothing
    * that runs a program.
    */
-  readonly whereabouts?: (environment: CloudComponents['environment']) => Readonly<Record<string, string>>;
+  readonly inventoryVariables?: (environment: CloudComponents['environment']) => Readonly<Record<string, string>>;
   /**
    * Non-secret environment variables that select the account or project. They are compared if the account itself
    * (`Cloud.account`) was not recorded.
@@ -256,17 +257,17 @@ export interface CloudType {
 }
 
 /** Tag keys on every created resource: tags on AWS, labels on GCE, metadata on OpenStack. */
-export const MARKS = { run: 'quilt-run', order: 'quilt-order', expires: 'quilt-expires' } as const;
+export const TAG_KEYS = { run: 'quilt-run', order: 'quilt-order', expires: 'quilt-expires' } as const;
 
 /** Encodes the tags as text, for resources that have a description but no tags. */
-export const marksText = ({ runId, expiresWallMs }: Pick<LaunchOrder, 'runId' | 'expiresWallMs'>): string =>
-  `${MARKS.run}=${runId} ${MARKS.expires}=${expiresWallMs}`;
+export const formatTagDescription = ({ runId, expiresWallMs }: Pick<CloudLaunchRequest, 'runId' | 'expiresWallMs'>): string =>
+  `${TAG_KEYS.run}=${runId} ${TAG_KEYS.expires}=${expiresWallMs}`;
 
 /** Parses the tags in a description. Returns null if it does not hold quilt-swarm's tags. */
-export function marksIn(description = ''): Pick<Surrounding, 'runId' | 'expiresWallMs'> | null {
-  const marks = new Map(description.split(' ').map((word) => word.split('=') as [string, string | undefined]));
-  const runId = marks.get(MARKS.run);
-  const expires = marks.get(MARKS.expires);
-  if (runId === undefined || !description.startsWith(`${MARKS.run}=`)) return null;
+export function parseTagDescription(description = ''): Pick<NetworkResource, 'runId' | 'expiresWallMs'> | null {
+  const tags = new Map(description.split(' ').map((word) => word.split('=') as [string, string | undefined]));
+  const runId = tags.get(TAG_KEYS.run);
+  const expires = tags.get(TAG_KEYS.expires);
+  if (runId === undefined || !description.startsWith(`${TAG_KEYS.run}=`)) return null;
   return { runId, expiresWallMs: expires !== undefined && /^\d+$/.test(expires) ? Number(expires) : null };
 }

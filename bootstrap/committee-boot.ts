@@ -3,7 +3,7 @@
 // message with the ticket. The receiver is written in Python, like spread.py, because Node arrives with the program.
 // Afterward the instance serves the program to the load instances (mirror-main.ts).
 
-import { words } from '../node/base/shell-words.ts';
+import { shellJoin } from '../node/base/shell-words.ts';
 
 /** Files in the instance's folder. */
 export const COMMITTEE_FILES = { key: 'upload.key', program: 'bundle.tar.gz', start: 'start', announce: 'announce' } as const;
@@ -49,11 +49,11 @@ socketserver.ThreadingTCPServer((sys.argv[1], int(sys.argv[2])), Receiver).serve
 `;
 
 /** Returns shell commands that store the program and the start message in the folder, or exit. The caller verifies the program's hash. */
-export const receiveSteps = ({ uploadKey, host, port, waitS }: CommitteeBoot): string => `printf %s ${words(uploadKey)} >${key}
+export const receiveSteps = ({ uploadKey, host, port, waitS }: CommitteeBoot): string => `printf %s ${shellJoin(uploadKey)} >${key}
 cat >receive.py <<'END'
 ${RECEIVER}END
 say 'waiting for the launcher on port ${port}'
-timeout --foreground -k 5 ${waitS} python3 -I -B receive.py ${words(host)} ${port} &
+timeout --foreground -k 5 ${waitS} python3 -I -B receive.py ${shellJoin(host)} ${port} &
 receiver=$!
 trap 'kill -TERM "$receiver"; exit 143' TERM INT HUP
 wait "$receiver" || { say "the launcher did not upload the program (code $?)"; exit 1; }
@@ -64,6 +64,6 @@ trap 'exit 143' TERM INT HUP`;
  * $announce to arguments for `join`.
  */
 export const mirrorSteps = ({ host, port }: CommitteeBoot): string => `./runtime/node dist/mirror.mjs unseal || exit 1
-./runtime/node dist/mirror.mjs serve ${words(host)} ${port} "$wanted" &
+./runtime/node dist/mirror.mjs serve ${shellJoin(host)} ${port} "$wanted" &
 announce="--announce $(cat ${announce})"
 `;

@@ -2,30 +2,30 @@
 // is written to disk before the first provider call (launch-journal.ts), so that another process can terminate
 // everything. fleet.ts launches a fleet and fleet-teardown.ts terminates it.
 
-import type { Cloud, Instance, LaunchOrder } from './cloud.ts';
+import type { Cloud, CloudLaunchRequest, Instance } from './cloud.ts';
 
 export interface FleetPart {
   /** Provider name, as in `--on`. */
   readonly cloud: string;
-  readonly order: LaunchOrder;
+  readonly request: CloudLaunchRequest;
 }
 
 /** A provider region that may hold instances of a run. */
-export interface FleetPlace {
+export interface FleetRegion {
   readonly cloud: string;
   readonly region: string;
   /** The billed account (Cloud.account). Absent if nothing is billed or the provider did not report it. */
   readonly account?: string;
 }
 
-export interface FleetMachine extends Pick<FleetPlace, 'cloud' | 'region'> {
+export interface RecordedInstance extends Pick<FleetRegion, 'cloud' | 'region'> {
   readonly id: string;
 }
 
-export interface Launched {
+export interface RecordedLaunch {
   /** Time of the last provider's response. */
   readonly wallMs: number;
-  readonly machines: readonly FleetMachine[];
+  readonly machines: readonly RecordedInstance[];
   /** True if a response was lost, so unrecorded instances may exist. */
   readonly isUnclear?: boolean;
 }
@@ -34,18 +34,18 @@ export interface Launched {
 export interface FleetRecord {
   readonly runId: string;
   readonly expiresWallMs: number;
-  readonly places: readonly FleetPlace[];
+  readonly places: readonly FleetRegion[];
   /** True if the swarm elects another coordinator and continues when its launcher dies. */
   readonly outlivesLauncher?: boolean;
   /** Absent if the launcher died before all providers responded, or if an older release wrote the record. */
-  readonly launched?: Launched;
+  readonly launched?: RecordedLaunch;
 }
 
 export interface FleetJournal {
   /** Returns once the record is on disk. Throws if it cannot be written, in which case nothing is launched. */
   write(record: FleetRecord): void;
   /** Deletes the record, once no provider has any resource of the run. */
-  forget(runId: string): void;
+  remove(runId: string): void;
 }
 
 export interface FleetComponents {
@@ -55,15 +55,15 @@ export interface FleetComponents {
   readonly sleep: (ms: number) => Promise<void>;
   readonly wallNowMs: () => number;
   /** Receives occasional progress messages for the user during long operations. */
-  readonly say?: (sentence: string) => void;
+  readonly onProgress?: (sentence: string) => void;
 }
 
-export function recordOf(parts: readonly FleetPart[]): FleetRecord {
+export function fleetRecordOf(parts: readonly FleetPart[]): FleetRecord {
   const [first] = parts;
   if (first === undefined) throw new Error('a fleet has at least one part');
-  const places = new Map(parts.map(({ cloud, order: { region } }) => [`${cloud}:${region}`, { cloud, region }]));
-  const expiresWallMs = Math.max(...parts.map(({ order }) => order.expiresWallMs));
-  return { runId: first.order.runId, expiresWallMs, places: [...places.values()] };
+  const places = new Map(parts.map(({ cloud, request: { region } }) => [`${cloud}:${region}`, { cloud, region }]));
+  const expiresWallMs = Math.max(...parts.map(({ request }) => request.expiresWallMs));
+  return { runId: first.request.runId, expiresWallMs, places: [...places.values()] };
 }
 
 export const isAlive = ({ state }: Instance): boolean => state === 'pending' || state === 'running';

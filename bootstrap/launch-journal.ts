@@ -5,7 +5,7 @@
 import { closeSync, fsyncSync, mkdirSync, openSync, readdirSync, readFileSync, renameSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
-import type { FleetJournal, FleetPlace, FleetRecord, Launched } from './fleet-record.ts';
+import type { FleetJournal, FleetRecord, FleetRegion, RecordedLaunch } from './fleet-record.ts';
 import { isLauncher, type Launcher } from './launcher.ts';
 
 export interface LaunchRecord extends FleetRecord {
@@ -45,7 +45,7 @@ export function createLaunchJournal(folder: string): LaunchJournal {
       renameSync(`${path}.part`, path);
       syncFolder(folder);
     },
-    forget(runId) {
+    remove(runId) {
       rmSync(pathOf(runId), { force: true });
     },
     read() {
@@ -88,7 +88,7 @@ function namesIn(folder: string): Result<readonly string[]> {
 function readRecord(path: string): Result<LaunchRecord> {
   try {
     const record: unknown = JSON.parse(readFileSync(path, 'utf8'));
-    if (isRecord(record)) return ok(withoutStrange(record));
+    if (isRecord(record)) return ok(dropUnknownFields(record));
     return fail(unreadable(path, 'it is not a launch record'));
   } catch (error) {
     return fail(unreadable(path, (error as Error).message));
@@ -96,40 +96,46 @@ function readRecord(path: string): Result<LaunchRecord> {
 }
 
 /** Drops optional fields with an unknown format, so that a record from a later release is still usable. */
-function withoutStrange({ launcher, whereabouts, account, launched, places, ...record }: LaunchRecord): LaunchRecord {
+function dropUnknownFields({ launcher, whereabouts, account, launched, places, ...record }: LaunchRecord): LaunchRecord {
   return {
     ...record,
-    places: places.map(placeIn),
+    places: places.map(normalizeRegion),
     ...(isLaunched(launched) ? { launched } : {}),
     ...(isLauncher(launcher) ? { launcher } : {}),
-    ...(isTexts(whereabouts) ? { whereabouts } : {}),
-    ...(isTexts(account) ? { account } : {}),
+    ...(isStringMap(whereabouts) ? { whereabouts } : {}),
+    ...(isStringMap(account) ? { account } : {}),
   };
 }
 
-const placeIn = ({ cloud, region, account }: FleetPlace): FleetPlace => ({
+const normalizeRegion = ({ cloud, region, account }: FleetRegion): FleetRegion => ({
   cloud,
   region,
   ...(typeof account === 'string' ? { account } : {}),
 });
 
-function isLaunched(value: unknown): value is Launched {
+function isLaunched(value: unknown): value is RecordedLaunch {
   const { wallMs, machines } = (value ?? {}) as Record<string, unknown>;
-  return typeof wallMs === 'number' && Array.isArray(machines) && machines.every((each) => isPlace(each) && typeof each.id === 'string');
+  return (
+    typeof wallMs === 'number' && Array.isArray(machines) && machines.every((each) => isFleetRegion(each) && typeof each.id === 'string')
+  );
 }
 
-const isTexts = (value: unknown): value is Readonly<Record<string, string>> =>
+const isStringMap = (value: unknown): value is Readonly<Record<string, string>> =>
   typeof value === 'object' && value !== null && Object.values(value).every((text) => typeof text === 'string');
 
 function isRecord(value: unknown): value is LaunchRecord {
   if (typeof value !== 'object' || value === null) return false;
   const { runId, expiresWallMs, places } = value as Record<string, unknown>;
   return (
-    typeof runId === 'string' && RUN_ID.test(runId) && typeof expiresWallMs === 'number' && Array.isArray(places) && places.every(isPlace)
+    typeof runId === 'string' &&
+    RUN_ID.test(runId) &&
+    typeof expiresWallMs === 'number' &&
+    Array.isArray(places) &&
+    places.every(isFleetRegion)
   );
 }
 
-const isPlace = (value: unknown): boolean => {
+const isFleetRegion = (value: unknown): boolean => {
   const { cloud, region } = (value ?? {}) as Record<string, unknown>;
   return typeof cloud === 'string' && typeof region === 'string';
 };

@@ -24,7 +24,7 @@ export interface LaunchJournals extends LaunchJournal {
 }
 
 /** `warn` is called for a folder in which a record could not be written or deleted, unless all writes fail. */
-export function joinJournals(folders: readonly string[], warn: (problem: Problem) => void): LaunchJournals {
+export function combineJournals(folders: readonly string[], warn: (problem: Problem) => void): LaunchJournals {
   const journals = folders.map((folder) => ({ folder, ...createLaunchJournal(folder) }));
   const read = (): ReturnType<LaunchJournal['read']> => {
     const found = journals.map((journal) => journal.read());
@@ -37,22 +37,21 @@ export function joinJournals(folders: readonly string[], warn: (problem: Problem
     folders,
     read,
     write(record) {
-      const errors = journals.flatMap(({ folder, write }) => refusalOf(folder, () => write(record)));
-      if (errors.length === journals.length) throw new NotRecorded(nowhere(errors));
+      const errors = journals.flatMap(({ folder, write }) => errorsOf(folder, () => write(record)));
+      if (errors.length === journals.length) throw new NotRecorded(notRecordedProblem(errors));
       for (const { folder, error } of errors) warn(notWritten(folder, record.runId, error));
     },
-    forget(runId) {
+    remove(runId) {
       // The run may have been launched from another folder, whose journal also has the record.
       const launchedIn = read().records.find((record) => record.runId === runId)?.launcher?.folder;
       const elsewhere = launchedIn === undefined ? [] : [join(launchedIn, LAUNCHES_FOLDER)];
       for (const folder of new Set([...folders, ...elsewhere]))
-        for (const { error } of refusalOf(folder, () => createLaunchJournal(folder).forget(runId)))
-          warn(notForgotten(folder, runId, error));
+        for (const { error } of errorsOf(folder, () => createLaunchJournal(folder).remove(runId))) warn(notRemoved(folder, runId, error));
     },
   };
 }
 
-function refusalOf(folder: string, work: () => void): { folder: string; error: Error }[] {
+function errorsOf(folder: string, work: () => void): { folder: string; error: Error }[] {
   try {
     work();
     return [];
@@ -61,7 +60,7 @@ function refusalOf(folder: string, work: () => void): { folder: string; error: E
   }
 }
 
-const nowhere = (errors: readonly { readonly folder: string; readonly error: Error }[]): Problem => ({
+const notRecordedProblem = (errors: readonly { readonly folder: string; readonly error: Error }[]): Problem => ({
   code: 'QUILT_LAUNCH_RECORD',
   message: `nothing was launched, because the launch record could not be written to any folder: ${errors.map(({ error }) => error.message).join('; ')}`,
   hint: 'set XDG_STATE_HOME to a writable, persistent folder, so that quilt-swarm reap can find the launch',
@@ -71,7 +70,7 @@ const notWritten = (folder: string, runId: string, { message }: Error): Problem 
   message: `the launch of run ${runId} is not recorded in ${folder}: ${message}`,
   hint: 'quilt-swarm reap can find it only from this folder',
 });
-const notForgotten = (folder: string, runId: string, { message }: Error): Problem => ({
+const notRemoved = (folder: string, runId: string, { message }: Error): Problem => ({
   code: 'QUILT_LAUNCH_RECORD',
   message: `run ${runId} has ended, but its record in ${folder} could not be removed: ${message}`,
 });

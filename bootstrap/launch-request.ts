@@ -16,7 +16,7 @@ export interface LaunchRequest {
 }
 
 /** A request with the role and disk size that the launch assigned to it. */
-export type MachineRequest = LaunchRequest & {
+export type InstanceRequest = LaunchRequest & {
   /** Generates no load. */
   readonly isSeed?: boolean;
   /** A seed that belongs to the committee. With a committee, the launcher is an observer and accepts no connections. */
@@ -43,19 +43,20 @@ const MARKETS: Readonly<Record<string, readonly Market[]>> = {
 /** Fails with QUILT_LAUNCH_REQUEST, naming the invalid part. */
 export function parseLaunchRequest(text: string): Result<LaunchRequest> {
   const parts = FORM.exec(text);
-  if (parts === null) return wrong(text, 'expected NAME:REGION:TYPE=COUNT');
-  const [, cloud, place, types, countText, marketText] = parts as unknown as [string, string, string, string, string, string?];
-  const [region, zoneText, ...more] = place.split('/') as [string, string?, ...string[]];
+  if (parts === null) return invalid(text, 'expected NAME:REGION:TYPE=COUNT');
+  const [, cloud, location, types, countText, marketText] = parts as unknown as [string, string, string, string, string, string?];
+  const [region, zoneText, ...more] = location.split('/') as [string, string?, ...string[]];
   const zones = zoneText === undefined ? [] : zoneText.split(',');
   const machineTypes = types.split(',');
-  const strange = [region, ...zones, ...machineTypes].find((word) => !WORD.test(word));
-  if (more.length > 0 || strange !== undefined) return wrong(text, `'${more[0] ?? strange}' is not a valid region, zone or instance type`);
+  const invalidName = [region, ...zones, ...machineTypes].find((word) => !WORD.test(word));
+  if (more.length > 0 || invalidName !== undefined)
+    return invalid(text, `'${more[0] ?? invalidName}' is not a valid region, zone or instance type`);
   const count = Number(countText);
   if (count < 1 || count > INSTANCES_MAX)
-    return wrong(text, `cannot launch ${countText} instances: use a count from 1 to ${INSTANCES_MAX}`);
+    return invalid(text, `cannot launch ${countText} instances: use a count from 1 to ${INSTANCES_MAX}`);
   const markets = MARKETS[marketText ?? 'on-demand'];
   if (markets === undefined)
-    return wrong(text, `'@${marketText}' is not a valid market: use @spot, @spot+ (falls back to on-demand) or @on-demand`);
+    return invalid(text, `'@${marketText}' is not a valid market: use @spot, @spot+ (falls back to on-demand) or @on-demand`);
   return ok({ cloud, region, zones, machineTypes, count, markets });
 }
 
@@ -75,7 +76,7 @@ export function parseLaunchRequests(texts: readonly string[]): Result<readonly L
     }
     const { cloud, region, zones, machineTypes, markets } = parsed.value;
     const key = [cloud, region, zones, machineTypes, markets].join(' ');
-    if (seen.has(key)) problems.push(...wrong(text, 'the same instances are requested twice: add up the counts').problems);
+    if (seen.has(key)) problems.push(...invalid(text, 'the same instances are requested twice: add up the counts').problems);
     seen.add(key);
     requests.push(parsed.value);
   }
@@ -88,4 +89,4 @@ export function parseLaunchRequests(texts: readonly string[]): Result<readonly L
   return problems.length === 0 ? ok(requests) : fail(...problems);
 }
 
-const wrong = (text: string, reason: string) => fail({ code: 'QUILT_LAUNCH_REQUEST', message: `--on ${text}: ${reason}`, hint: EXAMPLE });
+const invalid = (text: string, reason: string) => fail({ code: 'QUILT_LAUNCH_REQUEST', message: `--on ${text}: ${reason}`, hint: EXAMPLE });

@@ -8,7 +8,7 @@ import { hostname } from 'node:os';
 import { isProcessAlive, startTicksOf } from '../node/programs/process-facts.ts';
 
 /** The scope within which a PID is meaningful. */
-export interface Computer {
+export interface HostIdentity {
   /** Host name, for display. */
   readonly host: string;
   /** Machine identity that survives a reboot. Empty if the system has none. */
@@ -19,7 +19,7 @@ export interface Computer {
   readonly processSpace: string;
 }
 
-export interface Launcher extends Computer {
+export interface Launcher extends HostIdentity {
   readonly pid: number;
   /** Process start time in clock ticks. Empty if the system does not report it. */
   readonly startTicks: string;
@@ -29,7 +29,7 @@ export interface Launcher extends Computer {
 
 export type LauncherState = 'alive' | 'gone' | 'unknown';
 
-function readIfThere(read: () => string): string {
+function readOrEmpty(read: () => string): string {
   try {
     return read().trim();
   } catch {
@@ -37,26 +37,26 @@ function readIfThere(read: () => string): string {
   }
 }
 
-export function thisComputer(): Computer {
+export function currentHostIdentity(): HostIdentity {
   const host = hostname();
   // machine-id(5) says that the ID must not be exposed, so it is hashed.
-  const id = readIfThere(() => readFileSync('/etc/machine-id', 'utf8'));
+  const id = readOrEmpty(() => readFileSync('/etc/machine-id', 'utf8'));
   return {
     host,
     machine: id === '' ? '' : createHash('sha256').update(`quilt-swarm ${id} ${host}`).digest('hex').slice(0, 32),
-    boot: readIfThere(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8')) || host,
-    processSpace: readIfThere(() => readlinkSync('/proc/self/ns/pid')),
+    boot: readOrEmpty(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8')) || host,
+    processSpace: readOrEmpty(() => readlinkSync('/proc/self/ns/pid')),
   };
 }
 
-export const thisLauncher = (): Launcher => ({
-  ...thisComputer(),
+export const currentLauncher = (): Launcher => ({
+  ...currentHostIdentity(),
   pid: process.pid,
   startTicks: startTicksOf(process.pid),
   folder: process.cwd(),
 });
 
-export function stateOfLauncher(launcher: Launcher, here: Computer = thisComputer()): LauncherState {
+export function stateOfLauncher(launcher: Launcher, here: HostIdentity = currentHostIdentity()): LauncherState {
   const { machine, boot, processSpace, pid, startTicks } = launcher;
   if (boot !== here.boot) return machine !== '' && machine === here.machine ? 'gone' : 'unknown';
   if (processSpace !== here.processSpace) return 'unknown';

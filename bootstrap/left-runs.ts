@@ -2,14 +2,14 @@
 // providers. Deadlines are absolute times, so the decision is the same after a suspend or a restart of `reap`. Tags use
 // the launching computer's clock, which may differ from this one's.
 
-import type { Instance, Surrounding } from './cloud.ts';
-import type { FleetPlace } from './fleet-record.ts';
+import type { Instance, NetworkResource } from './cloud.ts';
+import type { FleetRegion } from './fleet-record.ts';
 import type { LauncherState } from './launcher.ts';
 
 /** The resources of one run in one region. */
-export interface MarkedRun {
+export interface TaggedRun {
   readonly runId: string;
-  readonly place: FleetPlace;
+  readonly place: FleetRegion;
   /** The latest expiry among its tags, or null if none has one. */
   readonly expiresWallMs: number | null;
   readonly machines: number;
@@ -19,43 +19,47 @@ export interface MarkedRun {
   readonly disks: number;
 }
 
-export interface RunFacts {
+export interface RunExpiryInfo {
   /** Expiry in the local record, or null if there is no record. */
   readonly recordedEndMs: number | null;
   /** Expiry in the tags, or null if no resource with an expiry was found. */
-  readonly markedEndMs: number | null;
+  readonly taggedEndMs: number | null;
   /** Also `unknown` for a swarm that continues without its launcher. */
   readonly launcher: LauncherState;
 }
 
 /** `over`: expired. `abandoned`: not expired, but its launcher is dead. `within`: still running. `unmarked`: no expiry is known. */
-export type Judgement = 'over' | 'abandoned' | 'within' | 'unmarked';
+export type RunExpiryState = 'over' | 'abandoned' | 'within' | 'unmarked';
 
 /**
  * Allowance for clock skew. Less would terminate runs from computers with slow clocks; more would add cost for
  * instances that failed to terminate on their own. provider-clock.ts limits the skew of both the launcher and `reap`,
  * and the sum is below this.
  */
-export const CLOCK_SLACK_MS = 5 * 60_000;
+export const CLOCK_SKEW_ALLOWANCE_MS = 5 * 60_000;
 
-export function judgeRun({ recordedEndMs, markedEndMs, launcher }: RunFacts, nowMs: number): Judgement {
+export function classifyRun({ recordedEndMs, taggedEndMs, launcher }: RunExpiryInfo, nowMs: number): RunExpiryState {
   // A live launcher terminates its own run. A slow teardown would otherwise look expired.
   if (launcher === 'alive') return 'within';
   if (recordedEndMs !== null && recordedEndMs <= nowMs) return 'over';
-  if (markedEndMs !== null && markedEndMs + CLOCK_SLACK_MS <= nowMs) return 'over';
+  if (taggedEndMs !== null && taggedEndMs + CLOCK_SKEW_ALLOWANCE_MS <= nowMs) return 'over';
   if (launcher === 'gone') return 'abandoned';
-  return recordedEndMs === null && markedEndMs === null ? 'unmarked' : 'within';
+  return recordedEndMs === null && taggedEndMs === null ? 'unmarked' : 'within';
 }
 
 /** Groups resources by run, ignoring terminated instances. */
-export function markedRuns(place: FleetPlace, instances: readonly Instance[], around: readonly Surrounding[]): readonly MarkedRun[] {
-  const things = [
+export function groupTaggedResources(
+  place: FleetRegion,
+  instances: readonly Instance[],
+  networkResources: readonly NetworkResource[],
+): readonly TaggedRun[] {
+  const resources = [
     ...instances.filter(({ state }) => state !== 'gone').map((instance) => ({ ...instance, kind: 'machine' as const })),
-    ...around,
+    ...networkResources,
   ];
-  return [...Map.groupBy(things, ({ runId }) => runId)].map(([runId, own]) => {
+  return [...Map.groupBy(resources, ({ runId }) => runId)].map(([runId, own]) => {
     const ends = own.flatMap(({ expiresWallMs }) => expiresWallMs ?? []);
-    const count = (wanted: (typeof things)[number]['kind']): number => own.filter(({ kind }) => kind === wanted).length;
+    const count = (wanted: (typeof resources)[number]['kind']): number => own.filter(({ kind }) => kind === wanted).length;
     return {
       runId,
       place,

@@ -1,7 +1,7 @@
 // Parses the operator's custom tags from an environment variable (`CostCenter=42,Owner=load team`). Organizations use
 // them for cost allocation, and some reject untagged resources. Each provider supplies its rules for names and values.
 
-import { MARKS } from './cloud.ts';
+import { TAG_KEYS } from './cloud.ts';
 
 export interface TagRules {
   readonly name: RegExp;
@@ -10,17 +10,17 @@ export interface TagRules {
 }
 
 /** Returns name-value pairs, or null if the text is invalid or uses one of quilt-swarm's tag keys. */
-export function readOwnTags(
+export function parseCustomTags(
   text: string,
   { name: nameForm, value: valueForm, countMax }: TagRules,
 ): readonly (readonly [string, string])[] | null {
-  const words = text
+  const pairs = text
     .split(',')
     .map((word) => word.trim())
     .filter((word) => word !== '');
-  const tags = words.map((word) => [word.split('=', 1)[0]?.trim() ?? '', word.replace(/^[^=]*=?/, '').trim()] as const);
-  const isGood = tags.every(([name, value], index) => words[index]?.includes('=') && nameForm.test(name) && valueForm.test(value));
+  const tags = pairs.map((word) => [word.split('=', 1)[0]?.trim() ?? '', word.replace(/^[^=]*=?/, '').trim()] as const);
+  const isValid = tags.every(([name, value], index) => pairs[index]?.includes('=') && nameForm.test(name) && valueForm.test(value));
   const names = new Set(tags.map(([name]) => name));
-  const isOurs = Object.values(MARKS).some((mark) => names.has(mark));
-  return isGood && !isOurs && names.size === tags.length && tags.length <= countMax ? tags : null;
+  const usesReservedKey = Object.values(TAG_KEYS).some((mark) => names.has(mark));
+  return isValid && !usesReservedKey && names.size === tags.length && tags.length <= countMax ? tags : null;
 }

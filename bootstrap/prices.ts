@@ -11,18 +11,18 @@ import type { Problem } from '../node/base/errors.ts';
 import { UPLINK_BPS_DEFAULT } from '../node/plan/scenario-types.ts';
 import { BILLED_S_MIN, GB_BYTES } from '../node/report/spending.ts';
 import { formatUsd, plural } from '../node/report/units.ts';
-import type { LaunchOrder, Market } from './cloud.ts';
+import type { CloudLaunchRequest, Market } from './cloud.ts';
 import { bootDiskGB } from './disk-size.ts';
-import type { MachinePrice, PriceTable, RegionPrice } from './prices/table.ts';
+import type { InstancePrice, PriceTable, RegionPrice } from './prices/table.ts';
 
 const HOUR_S = 3600;
 const HOURS_A_MONTH = 730;
 const MONTH_MS = 30.44 * 86_400_000;
 
 /** One launch request, with the duration and traffic of its instances. */
-export interface CostQuestion {
+export interface CostInput {
   readonly cloud: string;
-  readonly order: Pick<LaunchOrder, 'region' | 'machineTypes' | 'count' | 'markets' | 'address' | 'dataGB'> & {
+  readonly request: Pick<CloudLaunchRequest, 'region' | 'machineTypes' | 'count' | 'markets' | 'address' | 'dataGB'> & {
     readonly isCommittee?: boolean;
   };
   /** Expected lifetime of each instance, in seconds. */
@@ -97,10 +97,10 @@ export const hoursUsd = (usdPerHour: number, runS: number): number => (usdPerHou
 /** If `wallNowMs` is given, the notes include the age of the prices. */
 export function estimateCost(
   tables: ReadonlyMap<string, PriceTable>,
-  questions: readonly CostQuestion[],
+  inputs: readonly CostInput[],
   wallNowMs: number | null = null,
 ): CostEstimate {
-  const priced = questions.map((question) => priceOf(tables.get(question.cloud), question, wallNowMs));
+  const priced = inputs.map((input) => priceOf(tables.get(input.cloud), input, wallNowMs));
   const lines = priced.flatMap(({ line }) => (line === null ? [] : [line]));
   const missing = [...new Set(priced.flatMap((each) => each.missing))];
   const sum = (of: (each: Priced) => number): number => roundUsd(priced.reduce((total, each) => total + of(each), 0));
@@ -130,39 +130,39 @@ interface Priced {
 
 const UNPRICED: Priced = { line: null, lateUsd: 0, missing: [], excluded: [], unpriced: [], notes: [] };
 
-function priceOf(table: PriceTable | undefined, question: CostQuestion, wallNowMs: number | null): Priced {
-  const { cloud, order, runS, lateS = runS, lifeS = lateS, extraS = 0, endpoints, egressBps, sendS = runS } = question;
-  const { region, machineTypes, count, markets, address } = order;
+function priceOf(table: PriceTable | undefined, input: CostInput, wallNowMs: number | null): Priced {
+  const { cloud, request, runS, lateS = runS, lifeS = lateS, extraS = 0, endpoints, egressBps, sendS = runS } = input;
+  const { region, machineTypes, count, markets, address } = request;
   if (table === undefined) return { ...UNPRICED, missing: [`no price table for ${cloud}`] };
-  const common = { cloud, region, count, ...(order.isCommittee ? { isCommittee: true as const } : {}) };
+  const common = { cloud, region, count, ...(request.isCommittee ? { isCommittee: true as const } : {}) };
   if (table.isOwn) {
     const free = { machinesUsd: 0, disksUsd: 0, addressesUsd: 0, egressUsd: 0, worstUsd: 0 };
     return { ...UNPRICED, line: { ...common, machineType: machineTypes[0] ?? '', ...free, asOf: table.asOf } };
   }
-  const place = table.regions.find((each) => each.region === region);
+  const regionPrice = table.regions.find((each) => each.region === region);
   const found = machineTypes.map((type) => machineIn(table, region, type));
   const missing = machineTypes
     .filter((_type, index) => found[index] === undefined)
     .map((type) => `no price for ${cloud} ${region} ${type}`);
-  if (place === undefined) missing.push(`no price for traffic and addresses of ${cloud} ${region}`);
+  if (regionPrice === undefined) missing.push(`no price for traffic and addresses of ${cloud} ${region}`);
   const prices = found.filter((each) => each !== undefined);
   const [first] = prices;
-  if (first === undefined || place === undefined || missing.length > 0) {
-    const remedy = `to fetch the current ${cloud} prices: quilt-swarm prices --refresh ${cloud}:${region}`;
-    return { ...UNPRICED, missing, notes: table.hasPublicList ? [remedy] : [] };
+  if (first === undefined || regionPrice === undefined || missing.length > 0) {
+    const hint = `to fetch the current ${cloud} prices: quilt-swarm prices --refresh ${cloud}:${region}`;
+    return { ...UNPRICED, missing, notes: table.hasPublicList ? [hint] : [] };
   }
-  const dearest = prices.reduce((most, each) => (hourlyUsd(each, markets) > hourlyUsd(most, markets) ? each : most), first);
-  const machinesUsd = count * hoursUsd(hourlyUsd(dearest, markets), runS);
+  const costliest = prices.reduce((most, each) => (hourlyUsd(each, markets) > hourlyUsd(most, markets) ? each : most), first);
+  const machinesUsd = count * hoursUsd(hourlyUsd(costliest, markets), runS);
   const ceilingUsd = Math.max(...prices.map(({ onDemandUsdPerHour }) => onDemandUsdPerHour));
   const machinesUsdMax = (forS: number): number => count * hoursUsd(ceilingUsd, forS);
-  const disksUsd = (forS: number): number => count * hoursUsd(diskUsdPerHour(table, place, order.dataGB), forS);
-  const addressesUsd = (forS: number): number => (address === 'none' ? 0 : count * addressUsd(place, forS));
-  const egressUsd = (egressBytes(endpoints, sendS, egressBps) / GB_BYTES) * place.egressUsdPerGB;
+  const disksUsd = (forS: number): number => count * hoursUsd(diskUsdPerHour(table, regionPrice, request.dataGB), forS);
+  const addressesUsd = (forS: number): number => (address === 'none' ? 0 : count * addressUsd(regionPrice, forS));
+  const egressUsd = (egressBytes(endpoints, sendS, egressBps) / GB_BYTES) * regionPrice.egressUsdPerGB;
   const allUsd = (forS: number): number => roundUsd(machinesUsdMax(forS) + disksUsd(forS) + addressesUsd(forS) + egressUsd);
-  const asOf = place.asOf ?? table.asOf;
+  const asOf = regionPrice.asOf ?? table.asOf;
   const line = {
     ...common,
-    machineType: dearest.machineType,
+    machineType: costliest.machineType,
     machinesUsd: roundUsd(machinesUsd),
     disksUsd: roundUsd(disksUsd(runS)),
     addressesUsd: roundUsd(addressesUsd(runS)),
@@ -173,14 +173,16 @@ function priceOf(table: PriceTable | undefined, question: CostQuestion, wallNowM
   const notes = [ageNote(table, region, asOf, wallNowMs)];
   if (markets.includes('spot'))
     notes.push(
-      hourlyUsd(dearest, markets) < dearest.onDemandUsdPerHour
+      hourlyUsd(costliest, markets) < costliest.onDemandUsdPerHour
         ? `${cloud} spot instances are billed at the market price, which is at most the on-demand price`
         : `${cloud} spot instances are estimated at the on-demand price, which is their maximum`,
     );
-  const creditsUsd = creditsUsdPerHour(table, dearest);
+  const creditsUsd = creditsUsdPerHour(table, costliest);
   if (creditsUsd > 0)
-    notes.push(`includes the maximum CPU credit charge for ${dearest.machineType}: ${formatUsd(creditsUsd)} per hour with all cores busy`);
-  const excluded = place.diskUsdPerGBMonth === undefined ? [`disks of ${cloud} ${region}`] : [];
+    notes.push(
+      `includes the maximum CPU credit charge for ${costliest.machineType}: ${formatUsd(creditsUsd)} per hour with all cores busy`,
+    );
+  const excluded = regionPrice.diskUsdPerGBMonth === undefined ? [`disks of ${cloud} ${region}`] : [];
   const unpriced = (table.diskGB ?? 0) > 0 ? excluded : [];
   if (unpriced.length > 0 && table.hasPublicList)
     notes.push(`${unpriced.join()}: fetch the price with quilt-swarm prices --refresh ${cloud}:${region}`);
@@ -190,29 +192,29 @@ function priceOf(table: PriceTable | undefined, question: CostQuestion, wallNowM
 /** Returns the number of whole months since a date. */
 export const monthsSince = (asOf: string, wallNowMs: number): number => Math.max(0, Math.floor((wallNowMs - Date.parse(asOf)) / MONTH_MS));
 
-export const ageWords = (months: number): string => `${plural(months, 'month')} old`;
+export const formatAgeMonths = (months: number): string => `${plural(months, 'month')} old`;
 
 function ageNote({ provider, hasPublicList }: PriceTable, region: string, asOf: string, wallNowMs: number | null): string {
   const months = wallNowMs === null ? 0 : monthsSince(asOf, wallNowMs);
-  const said = `prices of ${provider} ${region} as of ${asOf}`;
-  if (months === 0) return said;
-  const remedy = hasPublicList ? `; to update them: quilt-swarm prices --refresh ${provider}:${region}` : '';
-  return `${said}, ${ageWords(months)}${remedy}`;
+  const text = `prices of ${provider} ${region} as of ${asOf}`;
+  if (months === 0) return text;
+  const hint = hasPublicList ? `; to update them: quilt-swarm prices --refresh ${provider}:${region}` : '';
+  return `${text}, ${formatAgeMonths(months)}${hint}`;
 }
 
 /**
  * Returns the longest instance lifetime that keeps the launch within `usdMax`, assuming all planned traffic. The result
  * is in whole seconds and at most `lifeSMax`; 0 means that no lifetime fits.
  */
-export function lifeWithinS(
+export function lifetimeWithinBudgetS(
   tables: ReadonlyMap<string, PriceTable>,
-  questions: readonly CostQuestion[],
+  inputs: readonly CostInput[],
   { usdMax, lifeSMax }: { readonly usdMax: number; readonly lifeSMax: number },
 ): number {
   const isWithin = (lifeS: number): boolean => {
     const { lines } = estimateCost(
       tables,
-      questions.map((question) => ({ ...question, lifeS })),
+      inputs.map((input) => ({ ...input, lifeS })),
     );
     return lines.reduce((sum, { worstUsd }) => sum + worstUsd, 0) <= usdMax;
   };
@@ -228,20 +230,20 @@ export function lifeWithinS(
 }
 
 /** Returns the rates of the most expensive type that a request allows, or null if its instances are free or have no price. */
-export function machineRate(
+export function instanceRate(
   tables: ReadonlyMap<string, PriceTable>,
-  { cloud, order }: Pick<CostQuestion, 'cloud' | 'order'>,
+  { cloud, request }: Pick<CostInput, 'cloud' | 'request'>,
 ): { readonly usdPerHour: number; readonly usdPerHourMax: number; readonly usdPerGB: number; readonly vcpus: number } | null {
   const table = tables.get(cloud);
-  const place = table?.regions.find(({ region }) => region === order.region);
-  if (table === undefined || table.isOwn || place === undefined) return null;
-  const prices = order.machineTypes.map((type) => machineIn(table, order.region, type));
+  const regionPrice = table?.regions.find(({ region }) => region === request.region);
+  if (table === undefined || table.isOwn || regionPrice === undefined) return null;
+  const prices = request.machineTypes.map((type) => machineIn(table, request.region, type));
   const known = prices.filter((price) => price !== undefined);
   if (known.length === 0 || known.length < prices.length) return null;
-  const besideUsd = diskUsdPerHour(table, place, order.dataGB) + (order.address === 'none' ? 0 : place.addressUsdPerHour);
-  const usdPerHour = Math.max(...known.map((price) => hourlyUsd(price, order.markets))) + besideUsd;
-  const usdPerHourMax = Math.max(...known.map(({ onDemandUsdPerHour }) => onDemandUsdPerHour)) + besideUsd;
-  return { usdPerHour, usdPerHourMax, usdPerGB: place.egressUsdPerGB, vcpus: Math.min(...known.map(({ vcpus }) => vcpus)) };
+  const extrasUsd = diskUsdPerHour(table, regionPrice, request.dataGB) + (request.address === 'none' ? 0 : regionPrice.addressUsdPerHour);
+  const usdPerHour = Math.max(...known.map((price) => hourlyUsd(price, request.markets))) + extrasUsd;
+  const usdPerHourMax = Math.max(...known.map(({ onDemandUsdPerHour }) => onDemandUsdPerHour)) + extrasUsd;
+  return { usdPerHour, usdPerHourMax, usdPerGB: regionPrice.egressUsdPerGB, vcpus: Math.min(...known.map(({ vcpus }) => vcpus)) };
 }
 
 /**
@@ -257,11 +259,11 @@ export function vcpusOf(table: PriceTable | undefined, machineTypes: readonly st
 }
 
 /** Returns the hourly CPU credit surcharge of a burstable type with all cores busy. */
-const creditsUsdPerHour = ({ creditUsdPerVcpuHour = {} }: PriceTable, { machineType, vcpus }: MachinePrice): number =>
+const creditsUsdPerHour = ({ creditUsdPerVcpuHour = {} }: PriceTable, { machineType, vcpus }: InstancePrice): number =>
   (creditUsdPerVcpuHour[machineType.replace(/\..*/, '')] ?? 0) * vcpus;
 
 /** Includes CPU credits, because generating load keeps the cores busy. */
-function machineIn(table: PriceTable, region: string, type: string): MachinePrice | undefined {
+function machineIn(table: PriceTable, region: string, type: string): InstancePrice | undefined {
   const price = table.machines.find((each) => each.region === region && each.machineType === type);
   if (price === undefined) return undefined;
   const creditsUsd = creditsUsdPerHour(table, price);
@@ -271,14 +273,14 @@ function machineIn(table: PriceTable, region: string, type: string): MachinePric
 }
 
 /** Returns the highest hourly price among the allowed markets. */
-const hourlyUsd = ({ onDemandUsdPerHour, spotUsdPerHour }: MachinePrice, markets: readonly Market[]): number =>
+const hourlyUsd = ({ onDemandUsdPerHour, spotUsdPerHour }: InstancePrice, markets: readonly Market[]): number =>
   markets.every((market) => market === 'spot') ? (spotUsdPerHour ?? onDemandUsdPerHour) : onDemandUsdPerHour;
 
 /**
  * Returns the reasons why a launch may not start under `--max-cost`. The limit must cover the latest allowed start; the
  * kill timers cut off anything beyond. Codes: QUILT_PRICE_MISSING, QUILT_COST_OVER.
  */
-export function refusedByCost({ totalUsd, lateUsd, missing, unpriced }: CostEstimate, costUsdMax: number): readonly Problem[] {
+export function checkCostLimit({ totalUsd, lateUsd, missing, unpriced }: CostEstimate, costUsdMax: number): readonly Problem[] {
   if (!(costUsdMax > 0))
     return [{ code: 'QUILT_COST_OVER', message: `invalid cost limit: ${costUsdMax} USD`, hint: 'use a positive amount' }];
   const unknown = [...missing, ...unpriced.map((what) => `no price for ${what}`)].map(

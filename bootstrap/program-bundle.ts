@@ -67,7 +67,7 @@ export function parseExtra(text: string): Result<BundleExtra> {
 }
 
 /** A wrapper script that hides the layout of the archive from users. It also works through a symbolic link. */
-const LAUNCHER = `#!/bin/sh
+const WRAPPER_SCRIPT = `#!/bin/sh
 here=$(dirname "$(readlink -f "$0")")
 exec "$here/runtime/node" "$here/dist/quilt-swarm.mjs" "$@"
 `;
@@ -80,7 +80,7 @@ export async function packProgram({ distFolder, runtimePath, extras, outPath }: 
   try {
     cpSync(distFolder, join(staging, 'dist'), { recursive: true });
     addMediaAddons(distFolder, join(staging, 'dist'));
-    writeFileSync(join(staging, 'quilt-swarm'), LAUNCHER, { mode: 0o755 });
+    writeFileSync(join(staging, 'quilt-swarm'), WRAPPER_SCRIPT, { mode: 0o755 });
     mkdirSync(join(staging, 'runtime'));
     copyFileSync(runtimePath, join(staging, 'runtime', 'node'), constants.COPYFILE_FICLONE);
     for (const extra of extras) {
@@ -128,10 +128,10 @@ function missingParts(distFolder: string, runtimePath: string, extras: readonly 
 const absentPart = (path: string, hint: string): Problem => ({ code: 'QUILT_BUNDLE_PART', message: `${path} does not exist`, hint });
 
 function missingExtras(extras: readonly BundleExtra[]): Problem[] {
-  const twice = extras.filter(({ name }, index) => extras.findIndex((other) => other.name === name) !== index);
+  const duplicates = extras.filter(({ name }, index) => extras.findIndex((other) => other.name === name) !== index);
   return [
     ...extras.filter(({ folder }) => !existsSync(folder)).map(({ folder }) => absentPart(folder, 'correct the folder after --with NAME=')),
-    ...twice.map(({ name }): Problem => ({ code: 'QUILT_BUNDLE_PART', message: `two extras are named ${name}`, hint: 'rename one' })),
+    ...duplicates.map(({ name }): Problem => ({ code: 'QUILT_BUNDLE_PART', message: `two extras are named ${name}`, hint: 'rename one' })),
   ];
 }
 
@@ -143,8 +143,8 @@ function addMediaAddons(distFolder: string, staged: string): void {
   const machine = `${process.platform}-${process.arch}`;
   for (const name of [`@koromix/koffi-${machine}`, `@node-datachannel/${machine}-gnu`]) {
     const to = join(staged, 'node_modules', name);
-    const places = createRequire(resolve(distFolder, 'quilt-swarm.mjs')).resolve.paths(name) ?? [];
-    const from = places.map((place) => join(place, name)).find((path) => existsSync(path));
+    const searchPaths = createRequire(resolve(distFolder, 'quilt-swarm.mjs')).resolve.paths(name) ?? [];
+    const from = searchPaths.map((searchPath) => join(searchPath, name)).find((path) => existsSync(path));
     if (from !== undefined && !existsSync(to)) cpSync(from, to, { recursive: true, dereference: true });
   }
 }

@@ -3,14 +3,14 @@
 
 import { Command, CommanderError } from 'commander';
 import manifest from '../package.json' with { type: 'json' };
-import { forgetEmptyVariables } from './adapters/environment.ts';
+import { unsetEmptyVariables } from './adapters/environment.ts';
 import { errLines, flushed } from './adapters/terminal.ts';
 import { EXIT } from './base/errors.ts';
-import { complaintWriter } from './commands/parts/finish.ts';
+import { usageErrorWriter } from './commands/parts/finish.ts';
 import { beginsWithAddress, SCHEMES_HINT } from './commands/parts/scenario-argument.ts';
-import { verbs as others, type Verb } from './commands/parts/verbs.ts';
+import { type CommandEntry, commandTable as others } from './commands/parts/verbs.ts';
 
-const verbs: Readonly<Record<string, Verb>> = {
+const commands: Readonly<Record<string, CommandEntry>> = {
   ...others,
   completion: { about: 'print a shell completion script', load: () => import('./commands/completion.ts') },
 };
@@ -31,15 +31,15 @@ function hintFor(word = ''): string {
 }
 
 /** Handles help, version and unknown commands through commander, which also suggests corrections for typos. */
-function explain(argv: readonly string[]): number {
+function runTopLevel(argv: readonly string[]): number {
   const program = new Command('quilt-swarm')
     .description('Distributed load and resiliency testing for HTTP, WebSocket, HLS, WebRTC, SIP and H.323 services')
     .version(manifest.version)
     .exitOverride()
-    .configureOutput({ writeErr: complaintWriter(argv) })
+    .configureOutput({ writeErr: usageErrorWriter(argv) })
     .addHelpText('after', EXAMPLES)
     .showHelpAfterError(hintFor(argv[0]));
-  for (const [verb, { about }] of Object.entries(verbs)) program.command(verb).description(about);
+  for (const [command, { about }] of Object.entries(commands)) program.command(command).description(about);
   try {
     program.parse(argv.length === 0 ? ['--help'] : [...argv], { from: 'user' });
   } catch (error) {
@@ -55,14 +55,14 @@ const withHyphens = (argument: string): string => argument.replace(/^[\u2013\u20
 async function main(argv: readonly string[]): Promise<number> {
   // `quilt-swarm http://my-service/` is shorthand for `quilt-swarm run http://my-service/`.
   if (beginsWithAddress(argv)) return main(['run', ...argv]);
-  const verb = argv[0] !== undefined && Object.hasOwn(verbs, argv[0]) ? verbs[argv[0]] : undefined;
-  if (verb === undefined) return explain(argv);
-  return (await verb.load()).run(argv.slice(1));
+  const command = argv[0] !== undefined && Object.hasOwn(commands, argv[0]) ? commands[argv[0]] : undefined;
+  if (command === undefined) return runTopLevel(argv);
+  return (await command.load()).run(argv.slice(1));
 }
 
 let exitCode: number;
 try {
-  forgetEmptyVariables();
+  unsetEmptyVariables();
   exitCode = await main(process.argv.slice(2).map(withHyphens));
 } catch (error) {
   errLines(`quilt-swarm: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`);

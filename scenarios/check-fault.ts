@@ -6,13 +6,13 @@ import { fail, ok, type Result } from '../node/base/errors.ts';
 import { nearest } from '../node/base/suggest.ts';
 import type { FaultRegistry, FaultType } from '../node/faults/fault.ts';
 import type { Fault, FaultActor, HostPick } from '../node/plan/fault-types.ts';
-import { groupsInTrouble } from '../node/plan/trouble.ts';
-import { type Checking, check, checkInput, type Mapping, type Path } from './check-shape.ts';
+import { affectedGroups } from '../node/plan/trouble.ts';
+import { checkInput, checkValue, type KeyPath, type Mapping, type ValidationContext } from './check-shape.ts';
 import { pathAsWritten, withStandardKeys } from './key-aliases.ts';
 import { keyText } from './problems.ts';
 import { faultFields } from './schema.ts';
 
-export interface FaultFacts {
+export interface FaultCheckContext {
   readonly types: FaultRegistry;
   /** The scenario's groups, or null if some are unknown. */
   readonly groups: readonly { readonly name: string; readonly type: string }[] | null;
@@ -25,7 +25,7 @@ const OPTIONS_BYTES_MAX = 4096;
 const ONE: HostPick = { count: 1 };
 const ALL: HostPick = { share: 1 };
 
-const CARRIED_OUT: Readonly<Record<FaultType['actor'], { readonly actor: FaultActor; readonly pick: HostPick }>> = {
+const ACTOR_DEFAULTS: Readonly<Record<FaultType['actor'], { readonly actor: FaultActor; readonly pick: HostPick }>> = {
   scout: { actor: 'scout', pick: ONE },
   callers: { actor: 'load', pick: ALL },
   node: { actor: 'load', pick: ONE },
@@ -33,46 +33,53 @@ const CARRIED_OUT: Readonly<Record<FaultType['actor'], { readonly actor: FaultAc
 };
 
 /** Hints for the key names that other tools use. */
-const HABITS: ReadonlyMap<string, string> = new Map([
+const FOREIGN_KEY_HINTS: ReadonlyMap<string, string> = new Map([
   ['duration', 'use for instead'],
   ['selector', 'use where instead'],
   ['mode', 'use pick instead'],
   ['type', 'use the fault type as the key: dependency: redis'],
 ]);
 
-export function complain({ findings }: Checking, path: Path, message: string, hint: string): null {
+export function reportFaultError({ findings }: ValidationContext, path: KeyPath, message: string, hint: string): null {
   findings.push({ path, part: 'key', code: 'QUILT_FAULT', message, hint });
   return null;
 }
 
 /** Returns the fault, or null after adding findings. */
-export function checkFault(checking: Checking, name: string, written: Mapping, path: Path, facts: FaultFacts): Fault | null {
+export function checkFault(
+  checking: ValidationContext,
+  name: string,
+  written: Mapping,
+  path: KeyPath,
+  facts: FaultCheckContext,
+): Fault | null {
   const before = checking.findings.length;
-  const forMs = check(checking, faultFields.for, written.for, [...path, 'for']);
-  const where = check(checking, faultFields.where, written.where, [...path, 'where']);
-  const pick = check(checking, faultFields.pick, written.pick, [...path, 'pick']);
+  const forMs = checkValue(checking, faultFields.for, written.for, [...path, 'for']);
+  const where = checkValue(checking, faultFields.where, written.where, [...path, 'where']);
+  const pick = checkValue(checking, faultFields.pick, written.pick, [...path, 'pick']);
   const type = typeOf(checking, written, path, facts.types);
   const options = type && optionsOf(checking, type, written[type.type], [...path, type.type], facts.groups);
   if (type === null || options === null) return null;
-  const isMoment = type.isMoment?.(options.output) === true;
-  if (isMoment && written.for !== undefined)
-    complain(checking, [...path, 'for'], `${type.type} is instantaneous and has no duration`, 'remove it');
-  if (!isMoment && written.for === undefined) complain(checking, [...path, 'for'], `is missing: ${type.type} needs a duration`, 'e.g. 30s');
+  const isInstantaneous = type.isInstantaneous?.(options.output) === true;
+  if (isInstantaneous && written.for !== undefined)
+    reportFaultError(checking, [...path, 'for'], `${type.type} is instantaneous and has no duration`, 'remove it');
+  if (!isInstantaneous && written.for === undefined)
+    reportFaultError(checking, [...path, 'for'], `is missing: ${type.type} needs a duration`, 'e.g. 30s');
   const concerned = type.actor === 'scout' ? type.where?.(options.output) : undefined;
   if (concerned !== undefined || type.actor === 'coordinator') {
     for (const key of ['where', 'pick'])
-      if (written[key] !== undefined) complain(checking, [...path, key], `${type.type} selects its own targets`, 'remove it');
+      if (written[key] !== undefined) reportFaultError(checking, [...path, key], `${type.type} selects its own targets`, 'remove it');
   }
   if (checking.findings.length > before) return null;
-  const usual = CARRIED_OUT[type.actor];
+  const defaults = ACTOR_DEFAULTS[type.actor];
   return {
     name,
     type: type.type,
     options: options.input,
     text: type.describe(options.output),
-    actor: usual.actor,
+    actor: defaults.actor,
     where: concerned ?? [where ?? {}].flat(),
-    pick: concerned === undefined ? (pick ?? usual.pick) : ALL,
+    pick: concerned === undefined ? (pick ?? defaults.pick) : ALL,
     forMs: forMs ?? 0,
   };
 }
@@ -80,7 +87,7 @@ export function checkFault(checking: Checking, name: string, written: Mapping, p
 const listOf = (types: FaultRegistry): string => `the types are ${[...types.keys()].join(', ')}`;
 
 /** Every key other than the common fault fields must be the fault's single type. */
-function typeOf(checking: Checking, written: Mapping, path: Path, types: FaultRegistry): FaultType | null {
+function typeOf(checking: ValidationContext, written: Mapping, path: KeyPath, types: FaultRegistry): FaultType | null {
   const fields = Object.keys(faultFields);
   const others = Object.keys(written).filter((key) => !fields.includes(key));
   const [type = null, second] = others.flatMap((key) => types.get(key) ?? []);
@@ -88,12 +95,17 @@ function typeOf(checking: Checking, written: Mapping, path: Path, types: FaultRe
     const near = nearest(key, type === null ? [...fields, ...types.keys()] : fields);
     const otherwise =
       type === null ? listOf(types) : `nest the options of ${type.type} under it; the keys allowed next to it are ${fields.join(', ')}`;
-    const hint = HABITS.get(key) ?? (near === null ? otherwise : `did you mean ${near}?`);
-    complain(checking, [...path, key], type === null ? 'is neither a fault type nor a key of a fault' : 'is not a known key here', hint);
+    const hint = FOREIGN_KEY_HINTS.get(key) ?? (near === null ? otherwise : `did you mean ${near}?`);
+    reportFaultError(
+      checking,
+      [...path, key],
+      type === null ? 'is neither a fault type nor a key of a fault' : 'is not a known key here',
+      hint,
+    );
   }
-  if (others.length === 0) return complain(checking, path, 'has no fault type', listOf(types));
+  if (others.length === 0) return reportFaultError(checking, path, 'has no fault type', listOf(types));
   if (type === null || second === undefined) return type;
-  return complain(
+  return reportFaultError(
     checking,
     [...path, second.type],
     `this fault already has the type ${type.type}`,
@@ -104,22 +116,23 @@ function typeOf(checking: Checking, written: Mapping, path: Path, types: FaultRe
 const depthOf = (value: unknown): number =>
   typeof value === 'object' && value !== null ? 1 + Math.max(0, ...Object.values(value).map(depthOf)) : 0;
 
-function optionsOf(checking: Checking, type: FaultType, written: unknown, path: Path, groups: FaultFacts['groups']) {
+function optionsOf(checking: ValidationContext, type: FaultType, written: unknown, path: KeyPath, groups: FaultCheckContext['groups']) {
   const given = written ?? [{}, true].find((nothing) => type.options.safeParse(nothing).success);
-  if (given === undefined) return complain(checking, path, 'needs a value', `e.g. ${JSON.stringify(withStandardKeys(type.example))}`);
+  if (given === undefined)
+    return reportFaultError(checking, path, 'needs a value', `e.g. ${JSON.stringify(withStandardKeys(type.example))}`);
   const options = checkInput(checking, type.options, given, path);
   if (options === null) return null;
   if (Buffer.byteLength(JSON.stringify(given)) > OPTIONS_BYTES_MAX)
-    return complain(checking, path, `is larger than ${OPTIONS_BYTES_MAX} bytes`, 'split it into several faults');
+    return reportFaultError(checking, path, `is larger than ${OPTIONS_BYTES_MAX} bytes`, 'split it into several faults');
   if (depthOf(given) > OPTIONS_DEPTH_MAX)
-    return complain(checking, path, `is nested more than ${OPTIONS_DEPTH_MAX} levels deep`, 'use less nesting');
-  const touched = type.actor === 'callers' && groups !== null ? groupsInTrouble(type.trouble(options.output), groups) : null;
+    return reportFaultError(checking, path, `is nested more than ${OPTIONS_DEPTH_MAX} levels deep`, 'use less nesting');
+  const touched = type.actor === 'callers' && groups !== null ? affectedGroups(type.toClientFault(options.output), groups) : null;
   if (touched?.ok === false) checking.findings.push(...touched.problems.map((problem) => ({ ...problem, path, part: 'key' as const })));
   return options;
 }
 
 /** A manually injected fault, with the same values that a scenario has under these keys. */
-export interface FaultByHand {
+export interface ManualFault {
   readonly type: string;
   readonly options?: unknown;
   readonly for?: unknown;
@@ -127,8 +140,8 @@ export interface FaultByHand {
   readonly pick?: unknown;
 }
 
-export function readFaultByHand(name: string, given: FaultByHand, facts: FaultFacts): Result<Fault> {
-  const checking: Checking = { findings: [], remarks: [], isFromVariable: () => true };
+export function parseManualFault(name: string, given: ManualFault, facts: FaultCheckContext): Result<Fault> {
+  const checking: ValidationContext = { findings: [], warnings: [], isFromVariable: () => true };
   const written = { for: given.for, where: given.where, pick: given.pick, [given.type]: given.options };
   const fault = checkFault(checking, name, written, [], facts);
   if (fault !== null) return ok(fault);

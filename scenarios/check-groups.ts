@@ -5,36 +5,36 @@
 import type { z } from 'zod';
 import type { Problem } from '../node/base/errors.ts';
 import { suggestion } from '../node/base/suggest.ts';
-import type { MachineFacts } from '../node/endpoints/endpoint.ts';
-import { filesOf } from '../node/http/bodies.ts';
-import { linkProblems, missingFiles } from '../node/http/link.ts';
+import type { ValidationEnvironment } from '../node/endpoints/endpoint.ts';
+import { requestFilesOf } from '../node/http/bodies.ts';
+import { connectionSettingsProblems, missingFiles } from '../node/http/link.ts';
 import { IMPAIRED_TYPES, NETWORK_TAG } from '../node/plan/impairment.ts';
 import type { DataTable, MeetingCall, ValidGroup } from '../node/plan/scenario-types.ts';
 import type { MetricDeclaration } from '../node/report/stats-types.ts';
 import { checkLoad } from './check-load.ts';
 import type { EndpointKind } from './endpoint-kind.ts';
-import type { groupShape } from './schema.ts';
-import type { Finding } from './shape-problems.ts';
+import type { groupSchema } from './schema.ts';
+import type { ScenarioFinding } from './shape-problems.ts';
 
 export const UNKNOWN_TYPE = 'QUILT_ENDPOINT_TYPE';
 
-export type WrittenGroup = z.output<typeof groupShape>;
+export type WrittenGroup = z.output<typeof groupSchema>;
 
-export interface GroupFacts {
+export interface GroupCheckContext {
   readonly kinds: readonly EndpointKind[];
   /** meetings.count: 0 without meetings, or null if the section is invalid. */
   readonly meetingCount: number | null;
   readonly tables: ReadonlyMap<string, DataTable>;
   /** The names under `data:`, including tables that could not be read. */
   readonly tableNames: readonly string[];
-  readonly machine: MachineFacts;
+  readonly machine: ValidationEnvironment;
   readonly gracefulStopMs: number;
   readonly deadlineMs: number | null;
   readonly tags: Readonly<Record<string, string>>;
 }
 
 /** An endpoint type with its options as parsed by its schema. */
-export interface Behavior {
+export interface ParsedBehavior {
   readonly kind: EndpointKind;
   readonly options: unknown;
 }
@@ -43,7 +43,7 @@ export function kindOfGroup(
   type: unknown,
   path: readonly PropertyKey[],
   kinds: readonly EndpointKind[],
-  findings: Finding[],
+  findings: ScenarioFinding[],
 ): EndpointKind | null {
   if (typeof type !== 'string') return null;
   const kind = kinds.find((known) => known.type === type);
@@ -60,27 +60,37 @@ export function kindOfGroup(
 }
 
 /** Runs the type's own validation. The keys of its findings are placed under `path`, the location of the behavior. */
-export function checkBehavior({ kind, options }: Behavior, path: readonly PropertyKey[], machine: MachineFacts, findings: Finding[]): void {
+export function checkBehavior(
+  { kind, options }: ParsedBehavior,
+  path: readonly PropertyKey[],
+  machine: ValidationEnvironment,
+  findings: ScenarioFinding[],
+): void {
   addProblems(kind.check?.(options, machine) ?? [], path, findings);
 }
 
 /** Collects the type's warnings about options that are valid but probably unintended. */
-export function remarkOnBehavior(
-  { kind, options }: Behavior,
+export function collectBehaviorWarnings(
+  { kind, options }: ParsedBehavior,
   written: unknown,
   path: readonly PropertyKey[],
-  machine: MachineFacts,
-  remarks: Finding[],
+  machine: ValidationEnvironment,
+  warnings: ScenarioFinding[],
 ): void {
-  addProblems(kind.remarks?.(options, written, machine) ?? [], path, remarks);
+  addProblems(kind.warnings?.(options, written, machine) ?? [], path, warnings);
 }
 
 /** Validates the files that a meeting setup or teardown request refers to. */
-export function checkMeetingCall(call: MeetingCall, path: readonly PropertyKey[], machine: MachineFacts, findings: Finding[]): void {
-  addProblems([...missingFiles(filesOf(call), machine), ...linkProblems(call, machine)], path, findings);
+export function checkMeetingCall(
+  call: MeetingCall,
+  path: readonly PropertyKey[],
+  machine: ValidationEnvironment,
+  findings: ScenarioFinding[],
+): void {
+  addProblems([...missingFiles(requestFilesOf(call), machine), ...connectionSettingsProblems(call, machine)], path, findings);
 }
 
-function addProblems(problems: readonly Problem[], path: readonly PropertyKey[], findings: Finding[]): void {
+function addProblems(problems: readonly Problem[], path: readonly PropertyKey[], findings: ScenarioFinding[]): void {
   for (const problem of problems) {
     findings.push({
       path: [...path, ...stepsOf(problem)],
@@ -98,7 +108,7 @@ function stepsOf({ key }: Problem): (string | number)[] {
   return [...key.matchAll(/\[(\d+)\]|([^.[\]]+)/g)].map(([, index, name]) => (index === undefined ? (name ?? '') : Number(index)));
 }
 
-export const metricsOfBehavior = ({ kind, options }: Behavior): readonly MetricDeclaration[] => [
+export const metricsOfBehavior = ({ kind, options }: ParsedBehavior): readonly MetricDeclaration[] => [
   ...kind.metrics,
   ...(kind.metricsOf?.(options) ?? []),
 ];
@@ -108,9 +118,9 @@ export function checkGroup(
   name: string,
   index: number,
   written: WrittenGroup,
-  behavior: Behavior | null,
-  facts: GroupFacts,
-  findings: Finding[],
+  behavior: ParsedBehavior | null,
+  facts: GroupCheckContext,
+  findings: ScenarioFinding[],
 ): ValidGroup | null {
   const before = findings.length;
   const path = ['groups', name];
@@ -147,43 +157,53 @@ export function checkGroup(
   };
 }
 
-function meetingsOf(written: WrittenGroup, path: readonly PropertyKey[], facts: GroupFacts, findings: Finding[]): ValidGroup['meetings'] {
-  const complain = (key: string, message: string, hint: string): null => {
+function meetingsOf(
+  written: WrittenGroup,
+  path: readonly PropertyKey[],
+  facts: GroupCheckContext,
+  findings: ScenarioFinding[],
+): ValidGroup['meetings'] {
+  const reportError = (key: string, message: string, hint: string): null => {
     findings.push({ path: [...path, key], part: 'key', code: 'QUILT_MEETINGS', message, hint });
     return null;
   };
   const wanted = written.meetings ?? (written.perMeeting === undefined ? 'none' : 'round-robin');
   if (facts.meetingCount === 0 && written.perMeeting !== undefined)
-    return complain('perMeeting', 'needs meetings, but the scenario has none', 'add meetings: {count: 10}, or set load.endpoints');
+    return reportError('perMeeting', 'needs meetings, but the scenario has none', 'add meetings: {count: 10}, or set load.endpoints');
   if (facts.meetingCount === 0 && wanted !== 'none')
-    return complain('meetings', 'needs meetings, but the scenario has none', 'add meetings: {count: 10}');
-  if (wanted === 'fill' && written.perMeeting === undefined) return complain('meetings', 'fill needs a meeting size', 'add perMeeting:');
+    return reportError('meetings', 'needs meetings, but the scenario has none', 'add meetings: {count: 10}');
+  if (wanted === 'fill' && written.perMeeting === undefined) return reportError('meetings', 'fill needs a meeting size', 'add perMeeting:');
   if (wanted === 'none' && written.perMeeting !== undefined)
-    return complain('meetings', 'none contradicts perMeeting', 'remove one of them');
+    return reportError('meetings', 'none contradicts perMeeting', 'remove one of them');
   return wanted === 'none' ? null : wanted;
 }
 
 function checkImpaired(
   { impairment, type, tags }: WrittenGroup,
   path: readonly PropertyKey[],
-  facts: GroupFacts,
-  findings: Finding[],
+  facts: GroupCheckContext,
+  findings: ScenarioFinding[],
 ): void {
   if (impairment === undefined) return;
-  const complain = (message: string, hint: string): void => {
+  const reportError = (message: string, hint: string): void => {
     findings.push({ path: [...path, 'impairment'], part: 'key', code: 'QUILT_IMPAIRMENT', message, hint });
   };
   if (!IMPAIRED_TYPES.includes(type)) {
     const hint = ['hls', 'viewer'].includes(type)
       ? 'set `lines` on its stream to simulate slow links'
       : 'use a scout to impair the server side with the faults loss, delay or bandwidth';
-    complain(`only the types ${IMPAIRED_TYPES.join(', ')} support impairment, but this group is ${type}`, hint);
+    reportError(`only the types ${IMPAIRED_TYPES.join(', ')} support impairment, but this group is ${type}`, hint);
   }
   if (NETWORK_TAG in { ...facts.tags, ...tags })
-    complain(`sets the tag ${NETWORK_TAG}, which the group already has`, 'rename your own tag');
+    reportError(`sets the tag ${NETWORK_TAG}, which the group already has`, 'rename your own tag');
 }
 
-function dataOf(written: WrittenGroup, path: readonly PropertyKey[], facts: GroupFacts, findings: Finding[]): DataTable | null {
+function dataOf(
+  written: WrittenGroup,
+  path: readonly PropertyKey[],
+  facts: GroupCheckContext,
+  findings: ScenarioFinding[],
+): DataTable | null {
   if (written.data === undefined) return null;
   if (!facts.tableNames.includes(written.data)) {
     findings.push({

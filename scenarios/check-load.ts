@@ -3,75 +3,80 @@
 
 import type { z } from 'zod';
 import { formatDuration } from '../node/base/duration.ts';
-import { cumulativeTotal, meanOf } from '../node/plan/arrivals.ts';
-import type { Spread } from '../node/plan/option-shapes.ts';
-import type { Segment, ValidLoad } from '../node/plan/scenario-types.ts';
-import { endOf, peakOf, type Stage, segmentsOf, wantedSlots } from '../node/plan/shape.ts';
-import type { loadShape, stageShape } from './schema.ts';
-import type { Finding } from './shape-problems.ts';
+import { cumulativeTotal, meanDurationOf } from '../node/plan/arrivals.ts';
+import type { DurationDistribution } from '../node/plan/option-shapes.ts';
+import type { LoadSegment, ValidLoad } from '../node/plan/scenario-types.ts';
+import { curveEndMs, curvePeak, type LoadStage, segmentsOf, wantedSlots } from '../node/plan/shape.ts';
+import type { loadSchema, stageSchema } from './schema.ts';
+import type { ScenarioFinding } from './shape-problems.ts';
 
 /**
  * Maximum endpoint sessions per group. Expanding 5 million takes about 2 s and 300 MB. A larger run needs several
  * groups or longer stays.
  */
-export const LIVES_MAX = 5_000_000;
+export const GROUP_SESSIONS_MAX = 5_000_000;
 
-export interface LoadFacts {
+export interface LoadCheckContext {
   /** perMeeting * meetings.count, or null if the group is not sized by meetings. */
   readonly bySize: number | null;
-  readonly stay: Spread | null;
-  readonly pause: Spread | null;
+  readonly stay: DurationDistribution | null;
+  readonly pause: DurationDistribution | null;
   readonly path: readonly PropertyKey[];
 }
 
-type WrittenLoad = z.output<typeof loadShape>;
-type WrittenStage = z.output<typeof stageShape>;
-type Complain = (path: readonly PropertyKey[], message: string, hint: string) => void;
+type WrittenLoad = z.output<typeof loadSchema>;
+type WrittenStage = z.output<typeof stageSchema>;
+type ReportLoadError = (path: readonly PropertyKey[], message: string, hint: string) => void;
 
 /** Returns the load, or null after adding findings. `deadlineMs` is null if the scenario sets no deadline. */
-export function checkLoad(written: WrittenLoad, facts: LoadFacts, deadlineMs: number | null, findings: Finding[]): ValidLoad | null {
+export function checkLoad(
+  written: WrittenLoad,
+  facts: LoadCheckContext,
+  deadlineMs: number | null,
+  findings: ScenarioFinding[],
+): ValidLoad | null {
   const before = findings.length;
-  const complain: Complain = (path, message, hint) => {
+  const reportError: ReportLoadError = (path, message, hint) => {
     findings.push({ path: [...facts.path, ...path], part: 'value', code: 'QUILT_LOAD', message, hint });
   };
-  const size = sizeOf(written, facts, complain);
-  checkSessions(written, facts, complain);
+  const size = sizeOf(written, facts, reportError);
+  checkSessions(written, facts, reportError);
   if (size === null) return null;
   const stages = stagesOf(written, size);
   stages.forEach((stage, index) => {
-    const lengthMs = endOf(segmentsOf([stage]));
+    const lengthMs = curveEndMs(segmentsOf([stage]));
     if (deadlineMs !== null && lengthMs > deadlineMs) {
-      complain(
+      reportError(
         ['load', 'shape', index],
         `lasts ${formatDuration(lengthMs)}, longer than the run's deadline of ${formatDuration(deadlineMs)}`,
         'shorten it, or raise deadline',
       );
     }
     if (stage.kind === 'sawtooth' && stage.low > stage.high)
-      complain(
+      reportError(
         ['load', 'shape', index, 'low'],
         `${stage.low} is above the sawtooth's peak of ${stage.high}`,
         'low is the level at which each tooth begins',
       );
   });
   const segments = segmentsOf(stages, levelOf(written.start, size));
-  checkCurve(written, segments, facts, complain);
+  checkCurve(written, segments, facts, reportError);
   if (findings.length > before) return null;
   return { unit: written.rate === undefined ? 'endpoints' : 'rate', arrivals: written.arrivals, segments };
 }
 
-function sizeOf(written: WrittenLoad, facts: LoadFacts, complain: Complain): number | null {
-  const ways = [written.endpoints !== undefined, written.rate !== undefined, facts.bySize !== null].filter(Boolean).length;
-  if (ways === 0) {
-    complain(
+function sizeOf(written: WrittenLoad, facts: LoadCheckContext, reportError: ReportLoadError): number | null {
+  const sizeKeyCount = [written.endpoints !== undefined, written.rate !== undefined, facts.bySize !== null].filter(Boolean).length;
+  if (sizeKeyCount === 0) {
+    reportError(
       ['load'],
       'does not specify the amount of load',
       'set endpoints: (concurrent virtual users), rate: (arrivals per second), or perMeeting: on the group',
     );
     return null;
   }
-  if (ways > 1) {
-    complain(
+  if (sizeKeyCount > 1) {
+    reportError(
       ['load', written.endpoints !== undefined ? 'endpoints' : 'rate'],
       'specifies the amount of load a second time',
       "set only one of endpoints, rate and the group's perMeeting",
@@ -80,32 +85,37 @@ function sizeOf(written: WrittenLoad, facts: LoadFacts, complain: Complain): num
   }
   const size = written.endpoints ?? written.rate ?? facts.bySize ?? 0;
   if (size === 0)
-    complain(['load', written.rate === undefined ? 'endpoints' : 'rate'], 'is 0, so no endpoint would start', 'remove the group instead');
+    reportError(
+      ['load', written.rate === undefined ? 'endpoints' : 'rate'],
+      'is 0, so no endpoint would start',
+      'remove the group instead',
+    );
   return size === 0 ? null : size;
 }
 
-function checkSessions(written: WrittenLoad, { stay, pause }: LoadFacts, complain: Complain): void {
-  if (written.rate !== undefined && stay === null) complain(['load', 'rate'], 'needs a session duration', 'add stay: 30s to the group');
+function checkSessions(written: WrittenLoad, { stay, pause }: LoadCheckContext, reportError: ReportLoadError): void {
+  if (written.rate !== undefined && stay === null) reportError(['load', 'rate'], 'needs a session duration', 'add stay: 30s to the group');
   if (written.rate !== undefined && pause !== null)
-    complain(['pause'], 'has no meaning with load.rate: each arrival runs one session', 'use load.endpoints for churn');
+    reportError(['pause'], 'has no meaning with load.rate: each arrival runs one session', 'use load.endpoints for churn');
   if (written.rate === undefined && written.arrivals === 'poisson')
-    complain(['load', 'arrivals'], 'poisson applies only to an arrival rate', 'set load.rate, or remove arrivals');
+    reportError(['load', 'arrivals'], 'poisson applies only to an arrival rate', 'set load.rate, or remove arrivals');
   if (written.rate === undefined && pause !== null && stay === null)
-    complain(['pause'], 'needs a session duration', 'add stay: 30s to the group');
-  if (stay !== null && meanOf(stay) <= 0) complain(['stay'], 'must be longer than 0s', 'e.g. 30s');
+    reportError(['pause'], 'needs a session duration', 'add stay: 30s to the group');
+  if (stay !== null && meanDurationOf(stay) <= 0) reportError(['stay'], 'must be longer than 0s', 'e.g. 30s');
 }
 
-function checkCurve(written: WrittenLoad, segments: readonly Segment[], facts: LoadFacts, complain: Complain): void {
-  if (segments.length === 0) return complain(['load', 'shape'], 'has no duration: all of its stages are instantaneous', 'add {hold: 30s}');
+function checkCurve(written: WrittenLoad, segments: readonly LoadSegment[], facts: LoadCheckContext, reportError: ReportLoadError): void {
+  if (segments.length === 0)
+    return reportError(['load', 'shape'], 'has no duration: all of its stages are instantaneous', 'add {hold: 30s}');
   const isRate = written.rate !== undefined;
-  if (isRate ? cumulativeTotal(segments) <= 0 : wantedSlots(peakOf(segments)) === 0) {
-    return complain(['load', 'shape'], 'stays at 0, so no endpoint would start', 'add a ramp or a step to 100%');
+  if (isRate ? cumulativeTotal(segments) <= 0 : wantedSlots(curvePeak(segments)) === 0) {
+    return reportError(['load', 'shape'], 'stays at 0, so no endpoint would start', 'add a ramp or a step to 100%');
   }
-  const lives = isRate ? cumulativeTotal(segments) : livesEstimate(segments, facts);
-  if (lives > LIVES_MAX) {
-    complain(
+  const sessions = isRate ? cumulativeTotal(segments) : estimateSessions(segments, facts);
+  if (sessions > GROUP_SESSIONS_MAX) {
+    reportError(
       ['load'],
-      `creates about ${Math.round(lives).toLocaleString('en')} endpoint sessions, more than the limit of ${LIVES_MAX.toLocaleString('en')}`,
+      `creates about ${Math.round(sessions).toLocaleString('en')} endpoint sessions, more than the limit of ${GROUP_SESSIONS_MAX.toLocaleString('en')}`,
       'lower the level, or lengthen stay and pause',
     );
   }
@@ -115,7 +125,7 @@ function checkCurve(written: WrittenLoad, segments: readonly Segment[], facts: L
  * Estimates the number of sessions: one for each increase of the level, plus, with churn, the total endpoint time
  * divided by the length of a session and its pause.
  */
-function livesEstimate(segments: readonly Segment[], { stay, pause }: LoadFacts): number {
+function estimateSessions(segments: readonly LoadSegment[], { stay, pause }: LoadCheckContext): number {
   let starts = 0;
   let level = 0;
   for (const { fromLevel, toLevel } of segments) {
@@ -123,7 +133,7 @@ function livesEstimate(segments: readonly Segment[], { stay, pause }: LoadFacts)
     level = toLevel;
   }
   if (stay === null) return starts;
-  const cycleS = Math.max(1, meanOf(stay) + (pause === null ? 0 : meanOf(pause))) / 1000;
+  const cycleS = Math.max(1, meanDurationOf(stay) + (pause === null ? 0 : meanDurationOf(pause))) / 1000;
   return starts + cumulativeTotal(segments) / cycleS;
 }
 
@@ -131,8 +141,8 @@ const levelOf = (level: number | string, size: number): number =>
   typeof level === 'number' ? level : (Number.parseFloat(level) / 100) * size;
 
 /** Resolves the levels of the stages to numbers. A sawtooth without `low` starts at the preceding level. */
-function stagesOf(written: WrittenLoad, size: number): Stage[] {
-  const stages: Stage[] = [];
+function stagesOf(written: WrittenLoad, size: number): LoadStage[] {
+  const stages: LoadStage[] = [];
   let before = levelOf(written.start, size);
   for (const stage of written.shape) {
     const resolved = stageOf(stage, size, before);
@@ -143,7 +153,7 @@ function stagesOf(written: WrittenLoad, size: number): Stage[] {
   return stages;
 }
 
-function stageOf(stage: WrittenStage, size: number, before: number): Stage {
+function stageOf(stage: WrittenStage, size: number, before: number): LoadStage {
   const overMs = stage.over ?? 0;
   const forMs = stage.for ?? 0;
   if (stage.ramp !== undefined) return { kind: 'ramp', to: levelOf(stage.ramp, size), overMs };

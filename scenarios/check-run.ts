@@ -3,18 +3,18 @@
 
 import { formatDuration } from '../node/base/duration.ts';
 import { cumulativeTotal, evenPoints, forEachArrival } from '../node/plan/arrivals.ts';
-import type { Spread } from '../node/plan/option-shapes.ts';
+import type { DurationDistribution } from '../node/plan/option-shapes.ts';
 import type { ValidGroup } from '../node/plan/scenario-types.ts';
-import { endOf, peakOf, wantedSlots } from '../node/plan/shape.ts';
-import type { Finding } from './shape-problems.ts';
+import { curveEndMs, curvePeak, wantedSlots } from '../node/plan/shape.ts';
+import type { ScenarioFinding } from './shape-problems.ts';
 
 /**
  * Margin beyond the planned end and all grace periods, for slow targets and a lost node. The default deadline must
  * never cut off a healthy run.
  */
-const DEADLINE_SPARE_MS = 120_000;
+const DEADLINE_MARGIN_MS = 120_000;
 
-export interface RunFacts {
+export interface RunCheckContext {
   readonly deadlineMs: number | null;
   readonly setupMsMax: number;
   readonly gracefulStopMs: number;
@@ -22,16 +22,16 @@ export interface RunFacts {
 
 export function checkRun(
   groups: readonly ValidGroup[],
-  facts: RunFacts,
-  findings: Finding[],
+  facts: RunCheckContext,
+  findings: ScenarioFinding[],
 ): { groups: ValidGroup[]; endMs: number; deadlineMs: number } {
   const endMs = Math.max(
     0,
-    ...groups.map((group) => endOf(group.load.segments) + (group.load.unit === 'rate' ? longestOf(group.stay) : 0)),
+    ...groups.map((group) => curveEndMs(group.load.segments) + (group.load.unit === 'rate' ? longestOf(group.stay) : 0)),
   );
-  const longest = groups.find((group) => endOf(group.load.segments) > (facts.deadlineMs ?? Number.POSITIVE_INFINITY));
+  const longest = groups.find((group) => curveEndMs(group.load.segments) > (facts.deadlineMs ?? Number.POSITIVE_INFINITY));
   if (longest !== undefined) {
-    const lengthMs = endOf(longest.load.segments);
+    const lengthMs = curveEndMs(longest.load.segments);
     const message = `is ${formatDuration(facts.deadlineMs ?? 0)}, but group ${longest.name} runs for ${formatDuration(lengthMs)}`;
     findings.push({
       path: ['deadline'],
@@ -45,12 +45,12 @@ export function checkRun(
   return {
     groups: withRows(groups, findings),
     endMs,
-    deadlineMs: facts.deadlineMs ?? facts.setupMsMax + endMs + gracefulStopMs + DEADLINE_SPARE_MS,
+    deadlineMs: facts.deadlineMs ?? facts.setupMsMax + endMs + gracefulStopMs + DEADLINE_MARGIN_MS,
   };
 }
 
 /** Groups that share a unique table get consecutive ranges of rows. */
-function withRows(groups: readonly ValidGroup[], findings: Finding[]): ValidGroup[] {
+function withRows(groups: readonly ValidGroup[], findings: ScenarioFinding[]): ValidGroup[] {
   const used = new Map<string, number>();
   return groups.map((group) => {
     if (group.data === null || !group.data.unique) return group;
@@ -69,7 +69,7 @@ function withRows(groups: readonly ValidGroup[], findings: Finding[]): ValidGrou
 
 /** Returns the number of slots that the group can use. The number of Poisson arrivals is random, so four standard deviations are added. */
 function slotsOf({ load }: ValidGroup): number {
-  if (load.unit === 'endpoints') return wantedSlots(peakOf(load.segments));
+  if (load.unit === 'endpoints') return wantedSlots(curvePeak(load.segments));
   const expected = cumulativeTotal(load.segments);
   if (load.arrivals === 'poisson') return Math.ceil(expected + 4 * Math.sqrt(expected));
   let count = 0;
@@ -79,7 +79,7 @@ function slotsOf({ load }: ValidGroup): number {
   return count;
 }
 
-function longestOf(stay: Spread | null): number {
+function longestOf(stay: DurationDistribution | null): number {
   if (stay === null) return 0;
   return stay.distribution === 'fixed' ? stay.ms : stay.maxMs;
 }

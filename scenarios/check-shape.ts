@@ -4,38 +4,43 @@
 import type { ZodType } from 'zod';
 import { coerceAt } from './coerce.ts';
 import { withSchemaKeys } from './key-aliases.ts';
-import { type Finding, findingsOf } from './shape-problems.ts';
+import { findingsOf, type ScenarioFinding } from './shape-problems.ts';
 
-export type Path = readonly PropertyKey[];
+export type KeyPath = readonly PropertyKey[];
 export type Mapping = Readonly<Record<string, unknown>>;
 
 export const isMapping = (value: unknown): value is Mapping => typeof value === 'object' && value !== null && !Array.isArray(value);
 export const mappingOf = (value: unknown): Mapping => (isMapping(value) ? value : {});
 
 /** The state that all checks of a file share. */
-export interface Checking {
-  readonly findings: Finding[];
+export interface ValidationContext {
+  readonly findings: ScenarioFinding[];
   /** Warnings about values that are valid but probably unintended. */
-  readonly remarks: Finding[];
-  readonly isFromVariable: (path: Path) => boolean;
+  readonly warnings: ScenarioFinding[];
+  readonly isFromVariable: (path: KeyPath) => boolean;
 }
 
 /** `input` is the value that the schema accepted, for callers that must parse it again. `output` is the parsed result. */
-export function checkInput<T>(checking: Checking, schema: ZodType<T>, written: unknown, path: Path): { input: unknown; output: T } | null {
-  const value = withSchemaKeys(schema, written, path, checking.findings);
+export function checkInput<T>(
+  validation: ValidationContext,
+  schema: ZodType<T>,
+  written: unknown,
+  path: KeyPath,
+): { input: unknown; output: T } | null {
+  const value = withSchemaKeys(schema, written, path, validation.findings);
   const parsed = schema.safeParse(value);
   if (parsed.success) return { input: value, output: parsed.data };
   let { issues } = parsed.error;
-  const changed = coerceAt(value, issues, (inner) => checking.isFromVariable([...path, ...inner]));
+  const changed = coerceAt(value, issues, (inner) => validation.isFromVariable([...path, ...inner]));
   if (changed !== null) {
     const again = schema.safeParse(changed);
     if (again.success) return { input: changed, output: again.data };
     // Prefer the original issues, which refer to the value as written, unless coercion removed some.
     if (again.error.issues.length < issues.length) issues = again.error.issues;
   }
-  checking.findings.push(...findingsOf(issues, schema, value, path));
+  validation.findings.push(...findingsOf(issues, schema, value, path));
   return null;
 }
 
-export const check = <T>(checking: Checking, schema: ZodType<T>, value: unknown, path: Path): T | undefined =>
-  checkInput(checking, schema, value, path)?.output;
+export const checkValue = <T>(validation: ValidationContext, schema: ZodType<T>, value: unknown, path: KeyPath): T | undefined =>
+  checkInput(validation, schema, value, path)?.output;

@@ -6,26 +6,26 @@ import type { z } from 'zod';
 import { nearest, suggestion } from '../node/base/suggest.ts';
 import { NETWORK_TAG } from '../node/plan/impairment.ts';
 import { BUILTIN_METRICS, DERIVED_METRICS } from '../node/report/builtin-metrics.ts';
-import { callNameOf, metricsNamed } from '../node/report/call-names.ts';
+import { callAliasOf, metricsNamed } from '../node/report/call-names.ts';
 import { FAULT_METRICS } from '../node/report/fault-metrics.ts';
 import { HOST_METRICS } from '../node/report/host-metrics.ts';
 import { explainLimit } from '../node/report/percent-limit.ts';
-import { PLACE_LABELS } from '../node/report/places.ts';
+import { LOCATION_LABELS } from '../node/report/places.ts';
 import type { MetricDeclaration } from '../node/report/stats-types.ts';
 import {
   checkExpression,
-  emptyPromise,
   type MetricSelector,
   parseExpression,
   parseSelector,
   type Threshold,
+  trivialThresholdWarning,
 } from '../node/report/threshold-syntax.ts';
-import { type Checking, check, isMapping, type Path } from './check-shape.ts';
-import { conditionListShape, thresholdListShape } from './schema.ts';
-import type { Finding } from './shape-problems.ts';
+import { checkValue, isMapping, type KeyPath, type ValidationContext } from './check-shape.ts';
+import { conditionListSchema, thresholdListSchema } from './schema.ts';
+import type { ScenarioFinding } from './shape-problems.ts';
 
 /** The metrics and tags that one group emits, as far as they are known. */
-export interface Emitting {
+export interface GroupMetrics {
   readonly group: string;
   readonly type: string;
   readonly metrics: readonly MetricDeclaration[];
@@ -37,32 +37,32 @@ export interface Emitting {
   readonly tagValues: Readonly<Record<string, readonly string[]>>;
 }
 
-export interface EmittingFacts {
+export interface ScenarioMetrics {
   /** Names of all groups, including invalid ones. */
   readonly groups: readonly string[];
-  readonly emitting: readonly Emitting[];
+  readonly groupMetrics: readonly GroupMetrics[];
   /** True if the type of a group is unknown, so that an unknown metric is not an error. */
   readonly isIncomplete: boolean;
   /** Names of all faults, including invalid ones. */
   readonly faults: readonly string[];
 }
 
-type WrittenList = z.output<typeof thresholdListShape>;
+type WrittenList = z.output<typeof thresholdListSchema>;
 
 interface Section {
-  readonly path: Path;
+  readonly path: KeyPath;
   /** True if the section is evaluated on the last seconds during the run, rather than on the whole run. */
   readonly isLive: boolean;
 }
 
-export const checkThresholds = (checking: Checking, written: unknown, facts: EmittingFacts): Threshold[] =>
+export const checkThresholds = (checking: ValidationContext, written: unknown, facts: ScenarioMetrics): Threshold[] =>
   checkSection(checking, written, { path: ['thresholds'], isLive: false }, facts);
 
 /** Validates the thresholds of `steady:` or of a fault's `after:`. */
-export const checkConditions = (checking: Checking, written: unknown, path: Path, facts: EmittingFacts): Threshold[] =>
+export const checkConditions = (checking: ValidationContext, written: unknown, path: KeyPath, facts: ScenarioMetrics): Threshold[] =>
   checkSection(checking, written, { path, isLive: true }, facts);
 
-function checkSection(checking: Checking, written: unknown, section: Section, facts: EmittingFacts): Threshold[] {
+function checkSection(checking: ValidationContext, written: unknown, section: Section, facts: ScenarioMetrics): Threshold[] {
   const { path, isLive } = section;
   if (written === undefined || written === null) return [];
   if (!isMapping(written)) {
@@ -70,17 +70,17 @@ function checkSection(checking: Checking, written: unknown, section: Section, fa
     return [];
   }
   return Object.entries(written).flatMap(([selector, value]) => {
-    const list = check<WrittenList>(checking, isLive ? conditionListShape : thresholdListShape, value, [...path, selector]);
+    const list = checkValue<WrittenList>(checking, isLive ? conditionListSchema : thresholdListSchema, value, [...path, selector]);
     return list === undefined ? [] : checkList(checking, selector, list, section, facts);
   });
 }
 
 function checkList(
-  { findings, remarks }: Checking,
+  { findings, warnings }: ValidationContext,
   selectorText: string,
   written: WrittenList,
   section: Section,
-  facts: EmittingFacts,
+  facts: ScenarioMetrics,
 ): Threshold[] {
   const path = [...section.path, selectorText];
   const selector = parseSelector(selectorText);
@@ -110,16 +110,22 @@ function checkList(
         ...(wrong.hint === undefined ? {} : { hint: wrong.hint }),
       });
     if (!expression.ok || split === null) continue;
-    const empty = declaration === null || wrong ? null : emptyPromise(declaration, expression.value);
+    const empty = declaration === null || wrong ? null : trivialThresholdWarning(declaration, expression.value);
     if (empty !== null) {
       const hint = declaration?.kind === 'rate' ? 'for one percent, write 1% or 0.01' : 'use the limit that you intend';
-      remarks.push({ path: itemPath, part: 'value', code: 'QUILT_ODD_VALUE', message: `${own.threshold}: ${empty}`, hint });
+      warnings.push({ path: itemPath, part: 'value', code: 'QUILT_ODD_VALUE', message: `${own.threshold}: ${empty}`, hint });
     }
     const reading = declaration === null || wrong ? null : explainLimit(declaration, expression.value);
     if (reading !== null)
-      remarks.push({ path: itemPath, part: 'value', code: 'QUILT_ODD_VALUE', ...reading, message: `${own.threshold}: ${reading.message}` });
-    const behaviour = { abortOnFail: own.abortOnFail, delayAbortEvalMs: own.delayAbortEval };
-    thresholds.push({ ...split, ...expression.value, selectorText, expressionText: own.threshold, ...behaviour });
+      warnings.push({
+        path: itemPath,
+        part: 'value',
+        code: 'QUILT_ODD_VALUE',
+        ...reading,
+        message: `${own.threshold}: ${reading.message}`,
+      });
+    const abortOptions = { abortOnFail: own.abortOnFail, delayAbortEvalMs: own.delayAbortEval };
+    thresholds.push({ ...split, ...expression.value, selectorText, expressionText: own.threshold, ...abortOptions });
   }
   if (declaration !== null && FAULT_METRICS.includes(declaration) && (section.isLive || thresholds.some((each) => each.abortOnFail))) {
     const message = `${declaration.name} is known only at the end of the run`;
@@ -133,11 +139,13 @@ function checkList(
  * `vendor` and `region` select nodes by label, unless the metric or a group has a tag with that name. Gauges and the
  * metrics derived from them are not recorded by label.
  */
-function splitNodeLabels(selector: MetricSelector, { emitting }: EmittingFacts): MetricSelector & Pick<Threshold, 'nodeLabels'> {
+function splitNodeLabels(selector: MetricSelector, { groupMetrics }: ScenarioMetrics): MetricSelector & Pick<Threshold, 'nodeLabels'> {
   const { metric, tags } = selector;
-  const [declaration] = metricsNamed(metric, [...BUILTIN_METRICS, ...emitting.flatMap(({ metrics }) => metrics)]);
+  const [declaration] = metricsNamed(metric, [...BUILTIN_METRICS, ...groupMetrics.flatMap(({ metrics }) => metrics)]);
   if (declaration === undefined || declaration.kind === 'gauge' || DERIVED_METRICS.has(metric)) return selector;
-  const labels = PLACE_LABELS.filter((label) => !declaration.tags?.includes(label) && !emitting.some((group) => label in group.tags));
+  const labels = LOCATION_LABELS.filter(
+    (label) => !declaration.tags?.includes(label) && !groupMetrics.some((group) => label in group.tags),
+  );
   const { label = [], tag = [] } = Object.groupBy(Object.entries(tags), ([name]) =>
     labels.some((each) => each === name) ? 'label' : 'tag',
   );
@@ -148,24 +156,24 @@ function splitNodeLabels(selector: MetricSelector, { emitting }: EmittingFacts):
 function checkSelector(
   selector: MetricSelector,
   path: readonly PropertyKey[],
-  facts: EmittingFacts,
-  findings: Finding[],
+  facts: ScenarioMetrics,
+  findings: ScenarioFinding[],
 ): MetricDeclaration | null {
-  const complain = (message: string, hint: string): void => {
+  const reportError = (message: string, hint: string): void => {
     findings.push({ path, part: 'key', code: 'QUILT_THRESHOLD_METRIC', message, hint });
   };
   const { metric, tags } = selector;
   const builtin = BUILTIN_METRICS.find(({ name }) => name === metric);
-  const declared = facts.emitting.flatMap(({ metrics }) => metrics);
+  const declared = facts.groupMetrics.flatMap(({ metrics }) => metrics);
   const named = metricsNamed(metric, declared);
-  const emitters = facts.emitting.filter(({ metrics }) => metrics.some(({ name }) => named.some((each) => each.name === name)));
+  const emitters = facts.groupMetrics.filter(({ metrics }) => metrics.some(({ name }) => named.some((each) => each.name === name)));
   const declaration = builtin ?? named[0];
   if (declaration === undefined) {
-    const ungrouped = checkUngrouped(selector, facts.faults, complain);
+    const ungrouped = checkUngrouped(selector, facts.faults, reportError);
     if (ungrouped !== null) return ungrouped;
     const known = new Set([
       ...[...declared, ...BUILTIN_METRICS].map(({ name }) => name),
-      ...declared.flatMap(({ name }) => callNameOf(name) ?? []),
+      ...declared.flatMap(({ name }) => callAliasOf(name) ?? []),
     ]);
     const near =
       nearest(metric, [...known]) ??
@@ -174,17 +182,17 @@ function checkSelector(
         [...HOST_METRICS, ...FAULT_METRICS].map(({ name }) => name),
       );
     if (!facts.isIncomplete || near !== null)
-      complain(`nothing in this scenario emits ${metric}`, near === null ? suggestion(metric, [...known]) : `did you mean ${near}?`);
+      reportError(`nothing in this scenario emits ${metric}`, near === null ? suggestion(metric, [...known]) : `did you mean ${near}?`);
     return null;
   }
   const group = tags.group;
-  if (group !== undefined && !facts.groups.includes(group)) complain(`there is no group ${group}`, suggestion(group, facts.groups));
+  if (group !== undefined && !facts.groups.includes(group)) reportError(`there is no group ${group}`, suggestion(group, facts.groups));
   else if (group !== undefined && builtin === undefined && !facts.isIncomplete && !emitters.some((emitter) => emitter.group === group)) {
-    const type = facts.emitting.find((emitter) => emitter.group === group)?.type ?? 'unknown';
-    complain(`group ${group} (${type}) does not emit ${metric}`, `emitted by ${emitters.map((emitter) => emitter.group).join(', ')}`);
+    const type = facts.groupMetrics.find((emitter) => emitter.group === group)?.type ?? 'unknown';
+    reportError(`group ${group} (${type}) does not emit ${metric}`, `emitted by ${emitters.map((emitter) => emitter.group).join(', ')}`);
   }
-  const tagging = builtin === undefined ? emitters : DERIVED_METRICS.has(metric) ? [] : facts.emitting;
-  checkTags(selector, declaration, tagging, complain);
+  const tagging = builtin === undefined ? emitters : DERIVED_METRICS.has(metric) ? [] : facts.groupMetrics;
+  checkTags(selector, declaration, tagging, reportError);
   return declaration;
 }
 
@@ -195,23 +203,23 @@ function checkSelector(
 function checkUngrouped(
   { metric, tags }: MetricSelector,
   faults: readonly string[],
-  complain: (message: string, hint: string) => void,
+  reportError: (message: string, hint: string) => void,
 ): MetricDeclaration | null {
   const ofHosts = HOST_METRICS.find(({ name }) => name === metric);
   if (ofHosts !== undefined) {
-    if (tags.group !== undefined) complain(`${metric} has no tag group`, "select by a scout's labels: {role:media}, {host:NAME}");
+    if (tags.group !== undefined) reportError(`${metric} has no tag group`, "select by a scout's labels: {role:media}, {host:NAME}");
     return ofHosts;
   }
   const ofFaults = FAULT_METRICS.find(({ name }) => name === metric);
   if (ofFaults === undefined) return null;
   const { fault, ...others } = tags;
-  for (const tag of Object.keys(others)) complain(`${metric} has no tag ${tag}`, suggestion(tag, ['fault']));
-  if (fault !== undefined && !faults.includes(fault)) complain(`there is no fault ${fault}`, suggestion(fault, faults));
+  for (const tag of Object.keys(others)) reportError(`${metric} has no tag ${tag}`, suggestion(tag, ['fault']));
+  if (fault !== undefined && !faults.includes(fault)) reportError(`there is no fault ${fault}`, suggestion(fault, faults));
   return ofFaults;
 }
 
 /** Returns null if a group's type is unknown or does not list the tag's values. */
-function valuesOf(tag: string, emitters: readonly Emitting[]): readonly string[] | null {
+function valuesOf(tag: string, emitters: readonly GroupMetrics[]): readonly string[] | null {
   if (emitters.length === 0 || emitters.some(({ tagValues }) => tagValues[tag] === undefined)) return null;
   return [...new Set(emitters.flatMap(({ tagValues }) => tagValues[tag] ?? []))];
 }
@@ -221,16 +229,17 @@ const HTTP_STATUS = /^(0|[1-5](\d\d|xx))$/i;
 function checkTags(
   { metric, tags }: MetricSelector,
   declaration: MetricDeclaration,
-  emitters: readonly Emitting[],
-  complain: (message: string, hint: string) => void,
+  emitters: readonly GroupMetrics[],
+  reportError: (message: string, hint: string) => void,
 ): void {
   for (const [tag, value] of Object.entries(tags)) {
     if (tag === 'group') continue;
     if (declaration.tags?.includes(tag)) {
       if (tag === 'status' && metric.startsWith('http_req') && !HTTP_STATUS.test(value))
-        complain(`${value} is not a valid status`, 'use status:503, status:5xx, or status:0 for no response');
+        reportError(`${value} is not a valid status`, 'use status:503, status:5xx, or status:0 for no response');
       const possible = valuesOf(tag, emitters);
-      if (possible !== null && !possible.includes(value)) complain(`no sample can have the ${tag} ${value}`, suggestion(value, possible));
+      if (possible !== null && !possible.includes(value))
+        reportError(`no sample can have the ${tag} ${value}`, suggestion(value, possible));
       continue;
     }
     const values = new Set(emitters.flatMap((emitter) => (Object.hasOwn(emitter.tags, tag) ? [emitter.tags[tag]!] : [])));
@@ -238,7 +247,7 @@ function checkTags(
       for (const network of emitters.flatMap(({ networks = [] }) => networks)) values.add(network);
     if (values.has(value)) continue;
     const known = ['group', ...(declaration.tags ?? []), ...new Set(emitters.flatMap((emitter) => Object.keys(emitter.tags)))];
-    if (values.size === 0) complain(`${metric} has no tag ${tag}`, suggestion(tag, known));
-    else complain(`no group has the tag ${tag}:${value}`, suggestion(value, [...values]));
+    if (values.size === 0) reportError(`${metric} has no tag ${tag}`, suggestion(tag, known));
+    else reportError(`no group has the tag ${tag}:${value}`, suggestion(value, [...values]));
   }
 }

@@ -7,24 +7,24 @@ import type { FaultRegistry } from '../node/faults/fault.ts';
 import { WINDOW_LAG_MS } from '../node/goblin/recent.ts';
 import { earliestMsOf } from '../node/plan/fault-times.ts';
 import {
-  FAULT_BOUNDS,
+  FAULT_LIMITS,
   type Fault,
+  type FaultSchedule,
   type FaultSearch,
   type FaultTime,
   type HostPick,
   type PlannedFault,
-  type Timetable,
 } from '../node/plan/fault-types.ts';
 import type { ValidPolicies } from '../node/plan/scenario-types.ts';
-import { checkFault, complain } from './check-fault.ts';
-import { type Checking, check, isMapping, type Mapping, mappingOf, type Path } from './check-shape.ts';
-import { checkConditions, type EmittingFacts } from './check-thresholds.ts';
-import { faultFields, isName, timetableSections } from './schema.ts';
+import { checkFault, reportFaultError } from './check-fault.ts';
+import { checkValue, isMapping, type KeyPath, type Mapping, mappingOf, type ValidationContext } from './check-shape.ts';
+import { checkConditions, type ScenarioMetrics } from './check-thresholds.ts';
+import { faultFields, faultScheduleSections, isName } from './schema.ts';
 import { kindOf } from './shape-problems.ts';
 
-export interface TimetableFacts {
+export interface FaultScheduleCheckContext {
   readonly types: FaultRegistry;
-  readonly metrics: EmittingFacts;
+  readonly metrics: ScenarioMetrics;
   /** Null if a group is invalid. */
   readonly loadMs: number | null;
   readonly policies: ValidPolicies;
@@ -35,61 +35,68 @@ const RECOVER_MS_DEFAULT = 60_000;
 
 export interface WrittenFault {
   readonly name: string;
-  readonly path: Path;
+  readonly path: KeyPath;
   readonly written: Mapping;
 }
 
 /** Returns the faults of a map keyed by name, or of a list of named entries. */
-export function writtenFaults(checking: Checking, section: unknown): WrittenFault[] {
+export function writtenFaults(checking: ValidationContext, section: unknown): WrittenFault[] {
   if (section === undefined || section === null) return [];
-  if (typeof section !== 'object') return complain(checking, ['faults'], `must be a map of names, not ${kindOf(section)}`, EXAMPLE) ?? [];
+  if (typeof section !== 'object')
+    return reportFaultError(checking, ['faults'], `must be a map of names, not ${kindOf(section)}`, EXAMPLE) ?? [];
   const entries: [string | number, unknown][] = Array.isArray(section) ? [...section.entries()] : Object.entries(section);
-  if (entries.length > FAULT_BOUNDS.faultsMax)
-    return complain(checking, ['faults'], `has ${entries.length} faults`, `at most ${FAULT_BOUNDS.faultsMax} in one run`) ?? [];
+  if (entries.length > FAULT_LIMITS.faultsMax)
+    return reportFaultError(checking, ['faults'], `has ${entries.length} faults`, `at most ${FAULT_LIMITS.faultsMax} in one run`) ?? [];
   const faults: WrittenFault[] = [];
   for (const [key, value] of entries) {
     const path = ['faults', key];
     if (!isMapping(value)) {
-      complain(checking, path, `must be a map of keys, not ${kindOf(value)}`, EXAMPLE);
+      reportFaultError(checking, path, `must be a map of keys, not ${kindOf(value)}`, EXAMPLE);
       continue;
     }
     const { name: listed, ...rest } = value;
     const isListed = typeof key === 'number';
     const name = isListed ? (typeof listed === 'string' ? listed : '') : key;
     const namePath = isListed ? [...path, 'name'] : path;
-    if (!isName(name)) complain(checking, namePath, 'must be a name: letters, digits, _ and -', 'e.g. store-gone');
-    else if (faults.some((fault) => fault.name === name)) complain(checking, namePath, `two faults are named ${name}`, 'rename one');
+    if (!isName(name)) reportFaultError(checking, namePath, 'must be a name: letters, digits, _ and -', 'e.g. store-gone');
+    else if (faults.some((fault) => fault.name === name))
+      reportFaultError(checking, namePath, `two faults are named ${name}`, 'rename one');
     faults.push({ name, path, written: isListed ? rest : value });
   }
   return faults;
 }
 
 /** Returns null if the scenario has no faults, steady state or scouts. */
-export function checkTimetable(checking: Checking, tree: Mapping, all: readonly WrittenFault[], facts: TimetableFacts): Timetable | null {
+export function checkFaultSchedule(
+  checking: ValidationContext,
+  tree: Mapping,
+  all: readonly WrittenFault[],
+  facts: FaultScheduleCheckContext,
+): FaultSchedule | null {
   const { types, metrics } = facts;
-  const groups = metrics.isIncomplete ? null : metrics.emitting.map(({ group, type }) => ({ name: group, type }));
-  const scoutsExpected = check(checking, timetableSections.scouts, tree.scouts, ['scouts']) ?? 0;
-  const steadyOverMs = check(checking, timetableSections.steadyOver, tree.steadyOver, ['steadyOver']) ?? 0;
+  const groups = metrics.isIncomplete ? null : metrics.groupMetrics.map(({ group, type }) => ({ name: group, type }));
+  const scoutsExpected = checkValue(checking, faultScheduleSections.scouts, tree.scouts, ['scouts']) ?? 0;
+  const steadyOverMs = checkValue(checking, faultScheduleSections.steadyOver, tree.steadyOver, ['steadyOver']) ?? 0;
   const steady = checkConditions(checking, tree.steady, ['steady'], metrics);
   const hasSteady = Object.keys(mappingOf(tree.steady)).length > 0;
-  const paths = new Map<PlannedFault, Path>();
+  const paths = new Map<PlannedFault, KeyPath>();
   for (const one of all) {
     const { name, path, written } = one;
     const fault = checkFault(checking, name, written, path, { types, groups });
     const when = timeOf(checking, one, all, metrics);
     const search = searchOf(checking, one, fault);
-    const recoverMsMax = check(checking, faultFields.recoverWithin, written.recoverWithin, [...path, 'recoverWithin']);
+    const recoverMsMax = checkValue(checking, faultFields.recoverWithin, written.recoverWithin, [...path, 'recoverWithin']);
     for (const key of ['search', 'recoverWithin']) {
       if (written[key] !== undefined && !hasSteady)
-        complain(
+        reportFaultError(
           checking,
           [...path, key],
           'needs a steady state to detect when the service has recovered',
           'add steady: { http_req_failed: rate<0.01 }',
         );
     }
-    const ending = fault && endOfRunBy(fault, facts.policies);
-    if (ending) complain(checking, [...path, fault.type], 'would end the run', `add policies: { ${ending} }`);
+    const ending = fault && missingPolicyFor(fault, facts.policies);
+    if (ending) reportFaultError(checking, [...path, fault.type], 'would end the run', `add policies: { ${ending} }`);
     if (fault !== null && when !== null) paths.set({ ...fault, when, search, recoverMsMax: recoverMsMax ?? RECOVER_MS_DEFAULT }, path);
   }
   const faults = [...paths.keys()];
@@ -99,7 +106,7 @@ export function checkTimetable(checking: Checking, tree: Mapping, all: readonly 
     const seenMs = (startMs ?? 0) + fault.forMs + steadyOverMs + WINDOW_LAG_MS;
     if (hasSteady && facts.loadMs !== null && seenMs > facts.loadMs) {
       const message = 'ends too late to observe the return of the steady state, so the run will fail';
-      checking.remarks.push({
+      checking.warnings.push({
         path,
         part: 'key',
         code: 'QUILT_ODD_VALUE',
@@ -110,44 +117,46 @@ export function checkTimetable(checking: Checking, tree: Mapping, all: readonly 
     if (hasSteady && fault.when.kind === 'at' && fault.when.atMs < steadyOverMs) {
       const message = `is too early: the steady state is evaluated over the preceding ${formatDuration(steadyOverMs)}`;
       const hint = 'start it later, or shorten steadyWindow';
-      checking.remarks.push({ path: [...path, 'at'], part: 'value', code: 'QUILT_ODD_VALUE', message, hint });
+      checking.warnings.push({ path: [...path, 'at'], part: 'value', code: 'QUILT_ODD_VALUE', message, hint });
     }
   }
   return faults.length + steady.length + scoutsExpected === 0 ? null : { faults, steady, steadyOverMs, scoutsExpected };
 }
 
 /** Returns the policy that the run needs in order to survive this fault, or null if none is missing. */
-function endOfRunBy({ actor, type }: Fault, policies: ValidPolicies): string | null {
+function missingPolicyFor({ actor, type }: Fault, policies: ValidPolicies): string | null {
   if (actor === 'coordinator' && policies.onCoordinatorLoss !== 'reelect') return 'onCoordinatorLoss: reelect';
   return type === 'lose-node' && policies.onNodeLoss.kind === 'fail' ? 'onNodeLoss: reassign' : null;
 }
 
-function timeOf(checking: Checking, fault: WrittenFault, all: readonly WrittenFault[], facts: EmittingFacts): FaultTime | null {
+function timeOf(checking: ValidationContext, fault: WrittenFault, all: readonly WrittenFault[], facts: ScenarioMetrics): FaultTime | null {
   const { path, written } = fault;
-  const atMs = check(checking, faultFields.at, written.at, [...path, 'at']);
-  const waitMs = check(checking, faultFields.wait, written.wait, [...path, 'wait']) ?? 0;
+  const atMs = checkValue(checking, faultFields.at, written.at, [...path, 'at']);
+  const waitMs = checkValue(checking, faultFields.wait, written.wait, [...path, 'wait']) ?? 0;
   const { after } = written;
   const afterPath = [...path, 'after'];
   if (written.at !== undefined) {
-    if (after !== undefined) return complain(checking, afterPath, 'contradicts at', 'remove one of them');
-    if (written.wait !== undefined) return complain(checking, [...path, 'wait'], 'can only be used with after', 'add its time to at');
+    if (after !== undefined) return reportFaultError(checking, afterPath, 'contradicts at', 'remove one of them');
+    if (written.wait !== undefined)
+      return reportFaultError(checking, [...path, 'wait'], 'can only be used with after', 'add its time to at');
     return atMs === undefined ? null : { kind: 'at', atMs };
   }
-  if (after === undefined) return complain(checking, path, 'has no start time', 'add at: 5m, or after: with the name of another fault');
+  if (after === undefined)
+    return reportFaultError(checking, path, 'has no start time', 'add at: 5m, or after: with the name of another fault');
   if (Object.keys(mappingOf(after)).length > 0)
     return { kind: 'after-thresholds', thresholds: checkConditions(checking, after, afterPath, facts), waitMs };
   if (typeof after !== 'string')
-    return complain(checking, afterPath, 'must be the name of a fault, or thresholds', 'e.g. { host_cpu: avg>0.7 }');
+    return reportFaultError(checking, afterPath, 'must be the name of a fault, or thresholds', 'e.g. { host_cpu: avg>0.7 }');
   if (!facts.faults.includes(after)) {
     const hint = /^\d/.test(after) ? `for a time, use at: ${after}` : suggestion(after, facts.faults);
-    return complain(checking, afterPath, `there is no fault ${after}`, hint);
+    return reportFaultError(checking, afterPath, `there is no fault ${after}`, hint);
   }
-  const circle = circleOf(fault, all);
-  if (circle !== null) return complain(checking, afterPath, `waits for itself: ${circle.join(' after ')}`, 'one of them needs at:');
+  const cycle = cycleOf(fault, all);
+  if (cycle !== null) return reportFaultError(checking, afterPath, `waits for itself: ${cycle.join(' after ')}`, 'one of them needs at:');
   return { kind: 'after-fault', fault: after, waitMs };
 }
 
-function circleOf(first: WrittenFault, all: readonly WrittenFault[]): string[] | null {
+function cycleOf(first: WrittenFault, all: readonly WrittenFault[]): string[] | null {
   const chain = [first];
   while (chain.length <= all.length) {
     const next = all.find(({ name }) => name === chain.at(-1)?.written.after);
@@ -158,27 +167,28 @@ function circleOf(first: WrittenFault, all: readonly WrittenFault[]): string[] |
   return null;
 }
 
-function searchOf(checking: Checking, { path, written }: WrittenFault, fault: Fault | null): FaultSearch | null {
+function searchOf(checking: ValidationContext, { path, written }: WrittenFault, fault: Fault | null): FaultSearch | null {
   const at = [...path, 'search'];
-  const bound = check(checking, faultFields.search, written.search, at);
-  if (bound === undefined || fault === null) return null;
+  const limit = checkValue(checking, faultFields.search, written.search, at);
+  if (limit === undefined || fault === null) return null;
   const hint = 'a search starts with the fault as written, and ends at this limit';
-  if (bound.for !== undefined && bound.pick === undefined) {
+  if (limit.for !== undefined && limit.pick === undefined) {
     if (fault.forMs === 0)
-      return complain(checking, at, `${fault.type} is instantaneous, so its duration cannot grow`, 'search: { pick: all }');
-    if (bound.for <= fault.forMs) return complain(checking, [...at, 'for'], `must be longer than ${formatDuration(fault.forMs)}`, hint);
-    return { grow: 'for', forMsMax: bound.for };
+      return reportFaultError(checking, at, `${fault.type} is instantaneous, so its duration cannot grow`, 'search: { pick: all }');
+    if (limit.for <= fault.forMs)
+      return reportFaultError(checking, [...at, 'for'], `must be longer than ${formatDuration(fault.forMs)}`, hint);
+    return { grow: 'for', forMsMax: limit.for };
   }
-  if (bound.pick === undefined || bound.for !== undefined)
-    return complain(
+  if (limit.pick === undefined || limit.for !== undefined)
+    return reportFaultError(
       checking,
       at,
       'must have either for or pick',
       '{ for: 2m } increases the duration each round, and { pick: all } the number of hosts',
     );
-  if (fault.actor === 'coordinator' || !mayBeMore(bound.pick, fault.pick))
-    return complain(checking, [...at, 'pick'], "must be larger than the fault's initial pick", hint);
-  return { grow: 'hosts', pickMax: bound.pick };
+  if (fault.actor === 'coordinator' || !mayBeMore(limit.pick, fault.pick))
+    return reportFaultError(checking, [...at, 'pick'], "must be larger than the fault's initial pick", hint);
+  return { grow: 'hosts', pickMax: limit.pick };
 }
 
 /** A count and a fraction can be compared exactly only when the hosts are known. */
@@ -187,18 +197,23 @@ function mayBeMore(last: HostPick, first: HostPick): boolean {
   return 'count' in first || last.share > first.share;
 }
 
-function checkLength(checking: Checking, fault: PlannedFault, path: Path, { startMs, loadMs }: { startMs: number; loadMs: number }): void {
+function checkLength(
+  checking: ValidationContext,
+  fault: PlannedFault,
+  path: KeyPath,
+  { startMs, loadMs }: { startMs: number; loadMs: number },
+): void {
   const isFixed = fault.when.kind === 'at';
-  const tell = (key: string, what: string, ms: number): void => {
+  const reportLate = (key: string, what: string, ms: number): void => {
     const message = `${what} at ${formatDuration(ms)}${isFixed ? '' : ' or later'}, but the load ends at ${formatDuration(loadMs)}`;
-    complain(checking, [...path, key], message, 'make the load last longer, with time to observe the recovery');
+    reportFaultError(checking, [...path, key], message, 'make the load last longer, with time to observe the recovery');
   };
-  if (startMs >= loadMs) tell(isFixed ? 'at' : 'after', 'begins', startMs);
-  else if (startMs + fault.forMs > loadMs) tell('for', 'ends', startMs + fault.forMs);
+  if (startMs >= loadMs) reportLate(isFixed ? 'at' : 'after', 'begins', startMs);
+  else if (startMs + fault.forMs > loadMs) reportLate('for', 'ends', startMs + fault.forMs);
   else if (fault.search?.grow === 'for') {
     const { forMsMax } = fault.search;
     let endMs = startMs + forMsMax;
     for (let roundMs = fault.forMs; roundMs < forMsMax; roundMs *= 2) endMs += roundMs;
-    if (endMs > loadMs) tell('search', 'its last round ends', endMs);
+    if (endMs > loadMs) reportLate('search', 'its last round ends', endMs);
   }
 }

@@ -7,16 +7,16 @@ import { valueAt } from './shape-problems.ts';
 
 type Issue = z.core.$ZodIssue;
 
-export const WORDS: Readonly<Record<string, boolean>> = { yes: true, on: true, true: true, no: false, off: false, false: false };
+export const BOOLEAN_WORDS: Readonly<Record<string, boolean>> = { yes: true, on: true, true: true, no: false, off: false, false: false };
 /** Thousands separators must delimit groups of three digits. A comma before one or two digits is a decimal separator. */
 const NUMBER = /^([+-]?(?:\d{1,3}(?:[_ '\u00a0\u202f]\d{3})+|\d+)(?:\.\d+|,\d{1,2})?(?:e[+-]?\d+)?)\s*([km])?$/i;
 const FACTORS: Readonly<Record<string, number>> = { k: 1000, m: 1_000_000 };
 
 /** Matches ambiguous numbers such as 1.000, which means one thousand in some locales and one in others. */
-export const THOUSANDS = /^[1-9]\d{0,2}\.\d{2}0$/;
+export const AMBIGUOUS_THOUSANDS = /^[1-9]\d{0,2}\.\d{2}0$/;
 
-export function numberIn(text: string): number | undefined {
-  if (THOUSANDS.test(text.trim())) return undefined;
+export function parseLenientNumber(text: string): number | undefined {
+  if (AMBIGUOUS_THOUSANDS.test(text.trim())) return undefined;
   const [, digits, factor] = NUMBER.exec(text.trim()) ?? [];
   return digits === undefined
     ? undefined
@@ -35,8 +35,8 @@ function wantedBy(issue: Issue): readonly string[] {
 function coerced(found: unknown, wanted: readonly string[], isFromVariable: boolean): unknown {
   const isWanted = (...types: string[]): boolean => types.some((type) => wanted.includes(type));
   if (typeof found === 'string') {
-    const word = isWanted('boolean') ? WORDS[found.trim().toLowerCase()] : undefined;
-    return word ?? (isWanted('number', 'int') ? numberIn(found) : undefined);
+    const word = isWanted('boolean') ? BOOLEAN_WORDS[found.trim().toLowerCase()] : undefined;
+    return word ?? (isWanted('number', 'int') ? parseLenientNumber(found) : undefined);
   }
   return (typeof found === 'number' || typeof found === 'boolean') && isFromVariable && isWanted('string') ? String(found) : undefined;
 }

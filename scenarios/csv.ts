@@ -102,8 +102,8 @@ class RowReader {
     this.ends[this.count] = end;
     this.isQuoted[this.count] = isQuoted;
     this.count += 1;
-    if (this.count > WIDTH_MAX)
-      this.problem = { at: start, message: `has more than ${WIDTH_MAX} fields`, hint: 'check that the file is a table with line breaks' };
+    if (this.count > COLUMNS_MAX)
+      this.problem = { at: start, message: `has more than ${COLUMNS_MAX} fields`, hint: 'check that the file is a table with line breaks' };
     if (end > start) this.filled = this.count;
   }
 
@@ -185,14 +185,14 @@ export function readCsv(
       sizes = twiceAsLong(sizes);
     }
     starts[height] = start;
-    sizes[height++] = reader.count * (WIDTH_MAX + 1) + reader.filled;
+    sizes[height++] = reader.count * (COLUMNS_MAX + 1) + reader.filled;
   }
   return ok(new CsvGrid({ bytes, separator, reader, starts: starts.subarray(0, height), sizes }));
 }
 
 const ROWS_FIRST = 1024;
 /** The column limit of spreadsheets. */
-export const WIDTH_MAX = 16_384;
+export const COLUMNS_MAX = 16_384;
 
 function twiceAsLong(values: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> {
   const longer = new Uint32Array(2 * values.length);
@@ -208,7 +208,7 @@ function lineAt(bytes: Buffer, place: number): number {
 
 const LONG_BYTES = 100;
 
-interface CsvParts {
+interface CsvData {
   readonly bytes: Buffer;
   readonly separator: string;
   readonly reader: RowReader;
@@ -226,33 +226,33 @@ const NOT_PLAIN =
   /["\\\0-\u0008\u000b-\u001f\u00a0\u2007\u200b-\u200f\u202a-\u202f\u2060\u2066-\u2069\u3000\ufeff]|[,;|\t\n] | [,;|\t\n]|\n[,;|\t\n]/;
 
 class CsvGrid implements Grid {
-  readonly #parts: CsvParts;
+  readonly #data: CsvData;
   /** The row that the reader parsed last. */
   #row = -1;
 
-  constructor(parts: CsvParts) {
-    this.#parts = parts;
+  constructor(parts: CsvData) {
+    this.#data = parts;
   }
 
   get height(): number {
-    return this.#parts.starts.length;
+    return this.#data.starts.length;
   }
 
   #open(row: number): RowReader {
-    const { reader, starts } = this.#parts;
+    const { reader, starts } = this.#data;
     if (row !== this.#row) reader.read(starts[row]!);
     this.#row = row;
     return reader;
   }
 
-  widthOf = (row: number): number => Math.floor(this.#parts.sizes[row]! / (WIDTH_MAX + 1));
+  widthOf = (row: number): number => Math.floor(this.#data.sizes[row]! / (COLUMNS_MAX + 1));
 
-  filledOf = (row: number): number => this.#parts.sizes[row]! % (WIDTH_MAX + 1);
+  filledOf = (row: number): number => this.#data.sizes[row]! % (COLUMNS_MAX + 1);
 
   cell = (row: number, column: number): string => {
     const { count, starts, ends, isQuoted } = this.#open(row);
     if (column >= count) return '';
-    const raw = this.#parts.bytes.toString('utf8', starts[column], ends[column]);
+    const raw = this.#data.bytes.toString('utf8', starts[column], ends[column]);
     const text = isQuoted[column] ? raw.replaceAll('""', '"').replace(ODD_EDGES, '') : raw;
     return text.startsWith('="') ? text.replace(TEXT_FORMULA, '$1') : text;
   };
@@ -264,13 +264,13 @@ class CsvGrid implements Grid {
     return length === 0 || (length < LONG_BYTES && this.cell(row, column) === '');
   };
 
-  lineOf = (row: number): number => lineAt(this.#parts.bytes, this.#open(row).starts[0]!);
+  lineOf = (row: number): number => lineAt(this.#data.bytes, this.#open(row).starts[0]!);
 
   /** Fast path for plain rows of equal width, where only the separators need replacing. */
   jsonOf = (first: number, end: number): string | null => {
-    const { bytes, separator, starts, sizes } = this.#parts;
+    const { bytes, separator, starts, sizes } = this.#data;
     const width = this.widthOf(first);
-    for (let row = first; row < end; row++) if (sizes[row] !== width * (WIDTH_MAX + 1) + width) return null;
+    for (let row = first; row < end; row++) if (sizes[row] !== width * (COLUMNS_MAX + 1) + width) return null;
     const plain = bytes.toString('utf8', starts[first], starts[end]).replaceAll('\r\n', '\n').replace(/\n$/, '');
     const isKnown = SEPARATORS.some((each) => each === separator) && (separator === '\t' || !plain.includes('\t'));
     if (!isKnown || plain.startsWith(' ') || plain.endsWith(' ') || NOT_PLAIN.test(plain)) return null;
@@ -288,7 +288,7 @@ const TYPE_LINE = /^"?#TYPE [^\r\n]*(\r\n|[\r\n])/;
 /** The separator line that Excel writes above the header: `sep=;`. */
 const SEP_LINE = /^"?sep=(.)"?(\r\n|[\r\n])/i;
 
-export interface Sniffed {
+export interface CsvFormat {
   /** Byte offset of the first row, after any `sep=` or `#TYPE` line. */
   readonly from: number;
   readonly separator: string;
@@ -296,11 +296,11 @@ export interface Sniffed {
 }
 
 /** Detects the format from the first rows of a UTF-8 text. */
-export function sniffCsv(bytes: Uint8Array): Sniffed {
+export function sniffCsv(bytes: Uint8Array): CsvFormat {
   const head = bytes.subarray(0, SNIFFED_BYTES);
   const text = new TextDecoder().decode(head);
-  const said = SEP_LINE.exec(text);
-  if (said !== null) return { from: Buffer.byteLength(said[0]), separator: said[1]!, isJson: false };
+  const declared = SEP_LINE.exec(text);
+  if (declared !== null) return { from: Buffer.byteLength(declared[0]), separator: declared[1]!, isJson: false };
   const fits = SEPARATORS.map((separator) => ({ separator, fit: fitOf(head, separator) }));
   const best = fits.reduce((most, each) => (each.fit > most.fit ? each : most));
   const from = Buffer.byteLength(TYPE_LINE.exec(text)?.[0] ?? '');

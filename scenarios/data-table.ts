@@ -3,9 +3,9 @@
 // have meant something else, a note explains how the file was read. Errors refer to the line in the file.
 
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
-import type { DataTable, Rows } from '../node/plan/scenario-types.ts';
+import type { DataRows, DataTable } from '../node/plan/scenario-types.ts';
 import type { Grid } from './csv.ts';
-import { oddCells } from './odd-cells.ts';
+import { findSuspiciousCells } from './odd-cells.ts';
 import { withoutFrame } from './table-frame.ts';
 
 /** Maximum rows per table: enough for a million endpoints, with a margin. */
@@ -16,7 +16,7 @@ export const ROWS_ABOVE_MAX = 10;
 const ROWS_BELOW = 20;
 
 /** Number of cells in a metadata row: a label and a value. */
-const FACT = 2;
+const METADATA_CELLS = 2;
 
 /** Maximum length of a column name. */
 const TITLE_MAX = 1000;
@@ -50,12 +50,12 @@ function nameOfColumn(title: string): string {
   return /^[\p{N}-]/u.test(words) ? `_${words}` : words;
 }
 
-export function makeTable({ name, file, unique }: TableInit, framed: Grid): Result<ReadTable> {
+export function buildDataTable({ name, file, unique }: TableInit, framed: Grid): Result<ReadTable> {
   const grid = withoutFrame(framed);
   const problem = (message: string, hint: string, line: number): { ok: false; problems: readonly Problem[] } =>
     fail({ code: 'QUILT_DATA', file, line, column: 1, message, hint });
   const titled = headerOf(grid);
-  const header = titled === null ? null : belowFacts(grid, titled);
+  const header = titled === null ? null : skipMetadata(grid, titled);
   if (header === null) return problem('is empty', 'the first line must name the columns', 1);
   const headerLine = grid.lineOf(header);
   for (let at = 0; at < grid.widthOf(header); at++) {
@@ -83,8 +83,8 @@ export function makeTable({ name, file, unique }: TableInit, framed: Grid): Resu
     return problem('has a header but no rows', 'add one row per endpoint, or one row that all endpoints use', headerLine);
   if (rows.places.length > DATA_ROWS_MAX) return problem(`has more than ${DATA_ROWS_MAX} rows`, 'split it', 1);
   const table = { name, file, unique, columns: columns.map((column) => column.name), rows: new GridRows(grid, rows.places, columns) };
-  const spoilt = oddCells(table.columns, table.rows, (row) => grid.lineOf(rows.places[row]!));
-  return ok({ table, notes: [...notesOf(grid, header, columns), ...spoilt] });
+  const cellWarnings = findSuspiciousCells(table.columns, table.rows, (row) => grid.lineOf(rows.places[row]!));
+  return ok({ table, notes: [...notesOf(grid, header, columns), ...cellWarnings] });
 }
 
 const filled = (grid: Grid, row: number): number => {
@@ -113,11 +113,11 @@ function headerOf(grid: Grid): number | null {
  * Skips the metadata with which reports begin, such as `Total users, 2`, followed by an empty line and a wider table.
  * The empty line is required, because otherwise a stray comma would turn a data row into the header.
  */
-function belowFacts(grid: Grid, header: number): number {
-  for (let row = header + 1; row < Math.min(grid.height - 1, header + ROWS_ABOVE_MAX) && filled(grid, header) === FACT; row++) {
+function skipMetadata(grid: Grid, header: number): number {
+  for (let row = header + 1; row < Math.min(grid.height - 1, header + ROWS_ABOVE_MAX) && filled(grid, header) === METADATA_CELLS; row++) {
     const isBelowGap = filled(grid, row - 1) === 0 || grid.lineOf(row) > grid.lineOf(row - 1) + 1;
-    if (isBelowGap && filled(grid, row) > FACT && filled(grid, row + 1) > FACT) return row;
-    if (filled(grid, row) > FACT) break;
+    if (isBelowGap && filled(grid, row) > METADATA_CELLS && filled(grid, row + 1) > METADATA_CELLS) return row;
+    if (filled(grid, row) > METADATA_CELLS) break;
   }
   return header;
 }
@@ -182,8 +182,8 @@ function notesOf(grid: Grid, header: number, columns: Columns): ReadTable['notes
   const last = grid.height - 1;
   const below = columns.map(({ at }) => grid.cell(last, at)).filter((cell) => cell !== '');
   // A footnote is the only cell in its row.
-  const isRemark = below.length === 1 && columns.length > 1 && filled(grid, last - 1) > 1;
-  if (last > header + 1 && (isRemark || TOTAL.test(below[0] ?? '')))
+  const isFootnote = below.length === 1 && columns.length > 1 && filled(grid, last - 1) > 1;
+  if (last > header + 1 && (isFootnote || TOTAL.test(below[0] ?? '')))
     notes.push({ code, line: grid.lineOf(last), column: 1, message: `'${below[0]}' is read as a data row` });
   for (const { title, name } of columns)
     if (title !== name) notes.push({ code, line, column: 1, message: `'${title}' is available as \${data.${name}}` });
@@ -191,23 +191,23 @@ function notesOf(grid: Grid, header: number, columns: Columns): ReadTable['notes
 }
 
 /** The rows of a grid without its empty rows and columns. Each row is built on demand. */
-class GridRows implements Rows {
+class GridRows implements DataRows {
   readonly #grid: Grid;
-  readonly #places: Uint32Array;
+  readonly #rowIndexes: Uint32Array;
   readonly #columns: Columns;
 
   constructor(grid: Grid, places: Uint32Array, columns: Columns) {
     this.#grid = grid;
-    this.#places = places;
+    this.#rowIndexes = places;
     this.#columns = columns;
   }
 
   get length(): number {
-    return this.#places.length;
+    return this.#rowIndexes.length;
   }
 
   at(index: number): readonly string[] | undefined {
-    const row = this.#places[index];
+    const row = this.#rowIndexes[index];
     return row === undefined ? undefined : this.#columns.map((column) => this.#grid.cell(row, column.at));
   }
 
@@ -217,8 +217,8 @@ class GridRows implements Rows {
 
   /** Every node hashes every row, so plain rows are serialized in batches. */
   writeJson = (write: (text: string) => void): void => {
-    for (let first = 0; first < this.length; first += ROWS_PER_PIECE) {
-      const rows = this.#places.subarray(first, first + ROWS_PER_PIECE);
+    for (let first = 0; first < this.length; first += ROWS_PER_BATCH) {
+      const rows = this.#rowIndexes.subarray(first, first + ROWS_PER_BATCH);
       const next = rows[0]! + rows.length;
       const isWhole = rows.at(-1) === next - 1 && this.#columns.every(({ at }, index) => at === index);
       const isWide = this.#grid.widthOf(rows[0]!) === this.#columns.length;
@@ -230,4 +230,4 @@ class GridRows implements Rows {
   };
 }
 
-const ROWS_PER_PIECE = 1000;
+const ROWS_PER_BATCH = 1000;

@@ -4,7 +4,7 @@
 
 import type { ZodType } from 'zod';
 import { fail, type Problem } from '../node/base/errors.ts';
-import type { MachineFacts } from '../node/endpoints/endpoint.ts';
+import type { ValidationEnvironment } from '../node/endpoints/endpoint.ts';
 import type { HeldConnections } from '../node/plan/scenario-types.ts';
 import type { MetricDeclaration } from '../node/report/stats-types.ts';
 
@@ -12,9 +12,9 @@ export interface EndpointKind {
   readonly type: string;
   readonly options: ZodType;
   // biome-ignore lint/suspicious/noExplicitAny: every type has options of its own, which come out of its own schema above.
-  check?(options: any, facts: MachineFacts): Problem[];
+  check?(options: any, facts: ValidationEnvironment): Problem[];
   // biome-ignore lint/suspicious/noExplicitAny: as above.
-  remarks?(options: any, written: unknown, facts: MachineFacts): Problem[];
+  warnings?(options: any, written: unknown, facts: ValidationEnvironment): Problem[];
   // biome-ignore lint/suspicious/noExplicitAny: as above.
   targets(options: any): readonly string[];
   readonly metrics: readonly MetricDeclaration[];
@@ -32,7 +32,7 @@ export interface EndpointKind {
 }
 
 /** Paths are relative to the scenario file. */
-export type ScenarioFiles = MachineFacts;
+export type ScenarioFiles = ValidationEnvironment;
 
 export const NO_FILES: ScenarioFiles = {
   read: (path) => fail({ code: 'QUILT_FILE', message: `file ${path} does not exist` }),

@@ -5,29 +5,29 @@ import { fail, type Problem, type Result } from '../node/base/errors.ts';
 import { curl } from './importers/curl.ts';
 import { har } from './importers/har.ts';
 import type { ImportedScenario, Importer, ImportOptions, ImportSource } from './importers/importer.ts';
-import { type OtherTool, otherTool } from './importers/other-tools.ts';
+import { detectOtherTool, type OtherTool } from './importers/other-tools.ts';
 import { sipp } from './importers/sipp.ts';
 
 /** The first importer that recognizes a file reads it. */
 const IMPORTERS: readonly Importer[] = [har, sipp, curl];
 
 /** A HAR file can contain arbitrary text, which might look like another tool's format. */
-const otherThan = (source: ImportSource): OtherTool | null => (har.recognizes(source) ? null : otherTool(source.text));
+const unsupportedToolOf = (source: ImportSource): OtherTool | null => (har.recognizes(source) ? null : detectOtherTool(source.text));
 
 export function importScenario(source: ImportSource, options: ImportOptions = {}): Result<ImportedScenario> {
-  const other = otherThan(source);
+  const other = unsupportedToolOf(source);
   const importer = other === null ? IMPORTERS.find(({ recognizes }) => recognizes(source)) : undefined;
   if (importer !== undefined) return importer.read(source, options);
   const known = IMPORTERS.map(({ about }) => about).join(', ');
   const message = other === null ? 'is not in a recognized format' : `is ${other.about}, which cannot be imported`;
-  return fail({ code: 'QUILT_IMPORT', file: source.name, message, hint: other?.remedy ?? `supported formats: ${known}` });
+  return fail({ code: 'QUILT_IMPORT', file: source.name, message, hint: other?.hint ?? `supported formats: ${known}` });
 }
 
 /** Any text can mention curl, so the file must begin with the command. */
 const BEGINS_WITH_CURL = /^\s*(#[^\n]*\n\s*)*(\$ )?curl(\.exe)?\s/;
 
 /** Returns an error if the file belongs to another tool, or null if it is not recognized. */
-export function noScenario(source: ImportSource): Problem | null {
+export function foreignFileProblem(source: ImportSource): Problem | null {
   const { name, text } = source;
   const problem = (about: string, hint: string): Problem => ({
     code: 'QUILT_IMPORT',
@@ -35,8 +35,8 @@ export function noScenario(source: ImportSource): Problem | null {
     message: `is ${about}, not a scenario`,
     hint,
   });
-  const other = otherThan(source);
-  if (other !== null) return problem(other.about, other.remedy);
+  const other = unsupportedToolOf(source);
+  if (other !== null) return problem(other.about, other.hint);
   const importer = IMPORTERS.find((each) => each.recognizes(source) && (each !== curl || BEGINS_WITH_CURL.test(text)));
   if (importer === undefined) return null;
   const about = importer === curl ? 'a file of curl commands' : importer === sipp ? 'a SIPp scenario' : importer.about;

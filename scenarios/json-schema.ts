@@ -6,7 +6,7 @@ import { z } from 'zod';
 import type { FaultRegistry } from '../node/faults/fault.ts';
 import type { EndpointKind } from './endpoint-kind.ts';
 import { STANDARD_KEYS } from './key-aliases.ts';
-import { faultsShapeOf, scenarioShape } from './schema.ts';
+import { faultsSchemaOf, scenarioSchema } from './schema.ts';
 
 type Json = { [key: string]: unknown };
 
@@ -15,7 +15,7 @@ const isJson = (value: unknown): value is Json => typeof value === 'object' && v
 /** Draft 2020-12. The output is deterministic, because a test compares it with the committed file. */
 export function editorSchema(kinds: readonly EndpointKind[], faultTypes: FaultRegistry): Json {
   const typeFields = [...faultTypes.values()].map(({ type, options, summary }) => [type, options.optional().describe(summary)]);
-  const whole = generate(scenarioShape.extend({ faults: faultsShapeOf(Object.fromEntries(typeFields)) }), 'scenario');
+  const whole = generate(scenarioSchema.extend({ faults: faultsSchemaOf(Object.fromEntries(typeFields)) }), 'scenario');
   const parts = { ...(whole.$defs as Json) };
   const groups = at(whole, 'properties', 'groups', 'additionalProperties');
   const byType = [...kinds].sort((a, b) => (a.type < b.type ? -1 : 1));
@@ -60,7 +60,7 @@ function addStandardKeys(value: unknown): unknown {
   return copy;
 }
 
-const WANTS_MORE_THAN_TEXT: ReadonlySet<unknown> = new Set(['number', 'integer', 'boolean']);
+const NON_STRING_TYPES: ReadonlySet<unknown> = new Set(['number', 'integer', 'boolean']);
 const VARIABLE = { type: 'string', pattern: '\\$\\{' };
 
 function allowVariables(value: unknown): unknown {
@@ -68,7 +68,7 @@ function allowVariables(value: unknown): unknown {
   if (!isJson(value)) return value;
   const copy = Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, allowVariables(inner)]));
   const isPatterned = copy.type === 'string' && copy.pattern !== undefined;
-  if (!WANTS_MORE_THAN_TEXT.has(copy.type) && !isPatterned) return copy;
+  if (!NON_STRING_TYPES.has(copy.type) && !isPatterned) return copy;
   const { description, default: initial, deprecated, ...strict } = copy;
   const notes = { ...(description === undefined ? {} : { description }), ...(initial === undefined ? {} : { default: initial }) };
   return { ...notes, ...(deprecated === undefined ? {} : { deprecated }), anyOf: [strict, VARIABLE] };

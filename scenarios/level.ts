@@ -5,10 +5,10 @@
 
 import { isAlias, isMap, isNode, isScalar, parseDocument, visit } from 'yaml';
 import type { ValidGroup, ValidScenario } from '../node/plan/scenario-types.ts';
-import { peakOf } from '../node/plan/shape.ts';
+import { curvePeak } from '../node/plan/shape.ts';
 import { FAULT_METRICS } from '../node/report/fault-metrics.ts';
 
-export interface Level {
+export interface ConstantLoad {
   /** Multiple of each group's peak. */
   readonly factor: number;
   readonly rampMs: number;
@@ -17,15 +17,15 @@ export interface Level {
   readonly shardEndpoints?: number | undefined;
 }
 
-function loadOf({ load, perMeeting }: ValidGroup, { factor, rampMs, holdMs }: Level): object {
-  const level = peakOf(load.segments) * factor;
+function loadOf({ load, perMeeting }: ValidGroup, { factor, rampMs, holdMs }: ConstantLoad): object {
+  const level = curvePeak(load.segments) * factor;
   const shape = [{ ramp: level, over: `${rampMs}ms` }, { hold: `${holdMs}ms` }];
   if (load.unit === 'rate') return { rate: level, arrivals: load.arrivals, shape };
   return perMeeting > 0 ? { shape } : { endpoints: Math.ceil(level), shape };
 }
 
 /** `scenario` is the parsed form of `text`. */
-export function writeLevel(text: string, scenario: ValidScenario, level: Level): string {
+export function writeConstantLoadScenario(text: string, scenario: ValidScenario, level: ConstantLoad): string {
   const document = parseDocument(text);
   // Expand aliases first, because an anchor may be in a part that is replaced.
   visit(document, {

@@ -65,9 +65,9 @@ function capturedBefore(behavior: Mapping, [list, index, key]: readonly Property
   if (!Array.isArray(calls) || typeof index !== 'number') return null;
   const own: unknown = calls[index];
   // A request's own captures are in scope for its later captures, and when it is repeated.
-  const knowsOwn = key === 'captures' || key === 'save' || mappingOf(own).repeat !== undefined;
-  const { after: _, ...sooner } = behavior;
-  return [...(list === 'after' ? captures(sooner) : []), ...captures(calls.slice(0, index)), ...(knowsOwn ? captures(own) : [])];
+  const hasOwnCaptures = key === 'captures' || key === 'save' || mappingOf(own).repeat !== undefined;
+  const { after: _, ...earlier } = behavior;
+  return [...(list === 'after' ? captures(earlier) : []), ...captures(calls.slice(0, index)), ...(hasOwnCaptures ? captures(own) : [])];
 }
 
 /** Other names are rejected and cannot be referenced. */

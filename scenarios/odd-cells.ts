@@ -2,7 +2,7 @@
 // warned, because a target that rejects 4.91711E+11 would look broken.
 
 import type { Problem } from '../node/base/errors.ts';
-import type { Rows } from '../node/plan/scenario-types.ts';
+import type { DataRows } from '../node/plan/scenario-types.ts';
 
 /** Only the first rows are examined, because the same program saved all of them. */
 const ROWS_MAX = 10_000;
@@ -57,7 +57,7 @@ const KINDS: readonly Kind[] = [
 ];
 
 /** Reports the first cell of each kind. `lineOf` returns a row's line in the file. */
-export function oddCells(columns: readonly string[], rows: Rows, lineOf: (row: number) => number): Omit<Problem, 'file'>[] {
+export function findSuspiciousCells(columns: readonly string[], rows: DataRows, lineOf: (row: number) => number): Omit<Problem, 'file'>[] {
   const notes: Omit<Problem, 'file'>[] = [];
   const missing = new Set(KINDS);
   for (let row = 0; row < Math.min(rows.length, ROWS_MAX) && missing.size > 0; row++) {

@@ -6,33 +6,33 @@
 import type { ZodType, z } from 'zod';
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import type { FaultRegistry } from '../node/faults/fault.ts';
-import { withCleanRest } from '../node/plan/impairment.ts';
+import { withUnimpairedRemainder } from '../node/plan/impairment.ts';
 import type { ValidGroup, ValidPolicies, ValidScenario } from '../node/plan/scenario-types.ts';
 import {
-  type Behavior,
   checkBehavior,
   checkGroup,
   checkMeetingCall,
-  type GroupFacts,
+  collectBehaviorWarnings,
+  type GroupCheckContext,
   kindOfGroup,
   metricsOfBehavior,
-  remarkOnBehavior,
+  type ParsedBehavior,
   type WrittenGroup,
 } from './check-groups.ts';
 import { checkRun } from './check-run.ts';
-import { type Checking, check, type Mapping, mappingOf } from './check-shape.ts';
-import { checkThresholds, type Emitting, type EmittingFacts } from './check-thresholds.ts';
-import { checkTimetable, writtenFaults } from './check-timetable.ts';
+import { checkValue, type Mapping, mappingOf, type ValidationContext } from './check-shape.ts';
+import { checkThresholds, type GroupMetrics, type ScenarioMetrics } from './check-thresholds.ts';
+import { checkFaultSchedule, writtenFaults } from './check-timetable.ts';
 import { type EndpointKind, NO_FILES, type ScenarioFiles } from './endpoint-kind.ts';
 import { pathAsWritten, withSchemaKeys } from './key-aliases.ts';
 import { namesAt } from './names-at.ts';
 import { keyText } from './problems.ts';
-import { groupShape, isName, scalarSections, scenarioShape } from './schema.ts';
-import { checkTargets, type Loaded, loadTables } from './sections.ts';
-import { asSpelled, type Finding, hintForKey, keysAt } from './shape-problems.ts';
-import { readSource, type Source } from './source-map.ts';
+import { groupSchema, isName, scalarSections, scenarioSchema } from './schema.ts';
+import { checkTargets, type LoadedTables, loadTables } from './sections.ts';
+import { asSpelled, hintForKey, keysAt, type ScenarioFinding } from './shape-problems.ts';
+import { parseYamlSource, type YamlSource } from './source-map.ts';
 import { withTotal } from './total.ts';
-import { pathKey, type Resolved, resolveTargets, resolveVariables, type Substituted, substituteTree } from './variables.ts';
+import { pathKey, type ResolvedVariables, resolveTargets, resolveVariables, type SubstitutedTree, substituteTree } from './variables.ts';
 
 export interface ParseOptions {
   /** Variables passed with -e. */
@@ -45,13 +45,13 @@ export interface ParseOptions {
 }
 
 /** State shared by all steps: the tree after substitution, and the findings. */
-interface Work extends Checking {
+interface ParseState extends ValidationContext {
   readonly tree: Mapping;
-  readonly substituted: Substituted;
+  readonly substituted: SubstitutedTree;
 }
 
 export function parseScenario(text: string, fileName: string, options: ParseOptions): Result<ValidScenario> {
-  const source = readSource(text, fileName);
+  const source = parseYamlSource(text, fileName);
   if (!source.ok) return source;
   const root = source.value.value;
   if (typeof root !== 'object' || root === null || Array.isArray(root)) {
@@ -59,34 +59,34 @@ export function parseScenario(text: string, fileName: string, options: ParseOpti
     return fail({ code: 'QUILT_SCENARIO_TYPE', file: fileName, line: 1, column: 1, message: 'a scenario must be a map of keys', hint });
   }
   const usedFiles = new Set<string>();
-  const files = watched(options.files ?? NO_FILES, usedFiles);
+  const files = recordingFileUse(options.files ?? NO_FILES, usedFiles);
   const resolved = resolveVariables(mappingOf(root).variables, options.variables ?? {}, source.value.spellingOf);
   const targets = resolveTargets(resolved, mappingOf(root).targets);
   const loaded = loadTables(mappingOf(root).data, resolved, files);
   const substituted = substituteTree(root, resolved, namesAt(mappingOf(root), loaded.tables, options.endpointTypes));
   const findings = [...resolved.findings, ...loaded.findings];
-  const work: Work = {
-    tree: mappingOf(withSchemaKeys(scenarioShape, substituted.value, [], findings)),
+  const state: ParseState = {
+    tree: mappingOf(withSchemaKeys(scenarioSchema, substituted.value, [], findings)),
     substituted,
     findings,
-    remarks: [],
+    warnings: [],
     isFromVariable: (path) => substituted.replaced.has(pathKey(pathAsWritten(root, path))),
   };
-  checkTopLevel(work);
-  checkTargets(mappingOf(root).targets, targets, resolved, work.findings);
-  const scenario = assemble(work, { resolved, targets, loaded, files, kinds: options.endpointTypes, faultTypes: options.faultTypes });
-  const problems = [...source.value.problems, ...placed(work, work.findings, source.value, fileName)];
+  checkTopLevel(state);
+  checkTargets(mappingOf(root).targets, targets, resolved, state.findings);
+  const scenario = assemble(state, { resolved, targets, loaded, files, kinds: options.endpointTypes, faultTypes: options.faultTypes });
+  const problems = [...source.value.problems, ...locateFindings(state, state.findings, source.value, fileName)];
   if (problems.length > 0 || scenario === null) return fail(...problems);
   return ok({
     ...scenario,
     files: [...usedFiles].sort(),
-    notes: [...source.value.notes, ...scenario.notes, ...placed(work, work.remarks, source.value, fileName)],
+    notes: [...source.value.notes, ...scenario.notes, ...locateFindings(state, state.warnings, source.value, fileName)],
   });
 }
 
 /** Reports unknown top-level keys. */
-function checkTopLevel({ tree, findings }: Work): void {
-  const known = keysAt(scenarioShape, []);
+function checkTopLevel({ tree, findings }: ParseState): void {
+  const known = keysAt(scenarioSchema, []);
   for (const key of Object.keys(tree)) {
     if (known.includes(key)) continue;
     findings.push({
@@ -99,17 +99,17 @@ function checkTopLevel({ tree, findings }: Work): void {
   }
 }
 
-interface Parts {
-  readonly resolved: Resolved;
+interface ParseInputs {
+  readonly resolved: ResolvedVariables;
   readonly targets: Record<string, string>;
-  readonly loaded: Loaded;
+  readonly loaded: LoadedTables;
   readonly files: ScenarioFiles;
   readonly kinds: readonly EndpointKind[];
   readonly faultTypes: FaultRegistry | undefined;
 }
 
-function assemble(work: Work, parts: Parts): ValidScenario | null {
-  const section = <T>(name: string, schema: ZodType<T>): T | undefined => check(work, schema, work.tree[name], [name]);
+function assemble(state: ParseState, parts: ParseInputs): ValidScenario | null {
+  const section = <T>(name: string, schema: ZodType<T>): T | undefined => checkValue(state, schema, state.tree[name], [name]);
   const name = section('name', scalarSections.name);
   const description = section('description', scalarSections.description);
   const deadline = section('deadline', scalarSections.deadline);
@@ -120,12 +120,12 @@ function assemble(work: Work, parts: Parts): ValidScenario | null {
   const tags = section('tags', scalarSections.tags);
   const shards = section('shards', scalarSections.shards);
   const total = section('total', scalarSections.total);
-  const before = work.findings.length;
+  const before = state.findings.length;
   const written = section('meetings', scalarSections.meetings);
   for (const name of ['provision', 'teardown'] as const)
-    if (written?.[name] !== undefined) checkMeetingCall(written[name], ['meetings', name], parts.files, work.findings);
-  const isMeetingsBroken = work.findings.length > before;
-  const facts: GroupFacts = {
+    if (written?.[name] !== undefined) checkMeetingCall(written[name], ['meetings', name], parts.files, state.findings);
+  const isMeetingsBroken = state.findings.length > before;
+  const facts: GroupCheckContext = {
     kinds: parts.kinds,
     meetingCount: isMeetingsBroken ? null : (written?.count ?? 0),
     tables: parts.loaded.tables,
@@ -135,18 +135,19 @@ function assemble(work: Work, parts: Parts): ValidScenario | null {
     deadlineMs: deadline ?? null,
     tags: tags ?? {},
   };
-  const { groups, emitted } = groupsOf(work, facts);
-  const faults = writtenFaults(work, work.tree.faults);
-  const metrics: EmittingFacts = { ...emitted, faults: faults.map((fault) => fault.name) };
-  const thresholds = checkThresholds(work, work.tree.thresholds, metrics);
+  const { groups, emitted } = groupsOf(state, facts);
+  const faults = writtenFaults(state, state.tree.faults);
+  const metrics: ScenarioMetrics = { ...emitted, faults: faults.map((fault) => fault.name) };
+  const thresholds = checkThresholds(state, state.tree.thresholds, metrics);
   const run = checkRun(
-    withTotal(groups, total ?? {}, work.findings),
+    withTotal(groups, total ?? {}, state.findings),
     { deadlineMs: deadline ?? null, setupMsMax: setupMsMax ?? 0, gracefulStopMs: gracefulStopMs ?? 0 },
-    work.findings,
+    state.findings,
   );
   const loadMs = groups.length > 0 && groups.length === emitted.groups.length ? run.endMs : null;
-  const timetable = parts.faultTypes && checkTimetable(work, work.tree, faults, { types: parts.faultTypes, metrics, loadMs, policies });
-  if (work.findings.length > 0) return null;
+  const faultSchedule =
+    parts.faultTypes && checkFaultSchedule(state, state.tree, faults, { types: parts.faultTypes, metrics, loadMs, policies });
+  if (state.findings.length > 0) return null;
   return {
     name: name ?? '',
     description: description ?? '',
@@ -157,7 +158,7 @@ function assemble(work: Work, parts: Parts): ValidScenario | null {
       written === undefined ? null : { count: written.count, provision: written.provision ?? null, teardown: written.teardown ?? null },
     groups: run.groups,
     thresholds,
-    ...(timetable ? { timetable } : {}),
+    ...(faultSchedule ? { timetable: faultSchedule } : {}),
     policies,
     deadlineMs: run.deadlineMs,
     setupMsMax: setupMsMax ?? 0,
@@ -170,12 +171,12 @@ function assemble(work: Work, parts: Parts): ValidScenario | null {
   };
 }
 
-function groupsOf(work: Work, facts: GroupFacts): { groups: ValidGroup[]; emitted: Omit<EmittingFacts, 'faults'> } {
-  const written = work.tree.groups;
+function groupsOf(state: ParseState, facts: GroupCheckContext): { groups: ValidGroup[]; emitted: Omit<ScenarioMetrics, 'faults'> } {
+  const written = state.tree.groups;
   const names = Object.keys(mappingOf(written));
   if (names.length === 0) {
     const hint = 'groups: {visitors: {type: http, load: ..., behavior: ...}}';
-    work.findings.push({
+    state.findings.push({
       path: ['groups'],
       part: 'key',
       code: 'QUILT_SCENARIO_MISSING',
@@ -184,48 +185,54 @@ function groupsOf(work: Work, facts: GroupFacts): { groups: ValidGroup[]; emitte
     });
   }
   const groups: ValidGroup[] = [];
-  const emitting: Emitting[] = [];
+  const groupMetrics: GroupMetrics[] = [];
   let isIncomplete = false;
   for (const [index, name] of names.entries()) {
     const path = ['groups', name];
     if (!isName(name))
-      work.findings.push({ path, part: 'key', code: 'QUILT_SCENARIO_NAME', message: 'must be a name: letters, digits, _ and -' });
+      state.findings.push({ path, part: 'key', code: 'QUILT_SCENARIO_NAME', message: 'must be a name: letters, digits, _ and -' });
     const raw = mappingOf(mappingOf(written)[name]);
-    const kind = kindOfGroup(raw.type, path, facts.kinds, work.findings);
-    const behavior = kind === null ? null : behaviorOf(work, kind, raw, path, facts);
+    const kind = kindOfGroup(raw.type, path, facts.kinds, state.findings);
+    const behavior = kind === null ? null : behaviorOf(state, kind, raw, path, facts);
     isIncomplete ||= kind === null || (behavior === null && kind.metricsOf !== undefined);
     const { behaviour: _, ...rest } = raw;
-    const group = check<WrittenGroup>(work, groupShape, typeof raw.behaviour === 'object' ? rest : mappingOf(written)[name], path);
+    const group = checkValue<WrittenGroup>(state, groupSchema, typeof raw.behaviour === 'object' ? rest : mappingOf(written)[name], path);
     const tags = { ...facts.tags, ...group?.tags };
     if (kind !== null)
-      emitting.push({
+      groupMetrics.push({
         group: name,
         type: kind.type,
         metrics: behavior === null ? kind.metrics : metricsOfBehavior(behavior),
         tags,
-        networks: group?.impairment === undefined ? [] : withCleanRest(group.impairment).map((part) => part.name),
+        networks: group?.impairment === undefined ? [] : withUnimpairedRemainder(group.impairment).map((part) => part.name),
         tagValues: behavior === null ? {} : (kind.tagValues?.(behavior.options) ?? {}),
       });
-    const valid = group === undefined ? null : checkGroup(name, index, group, behavior, facts, work.findings);
+    const valid = group === undefined ? null : checkGroup(name, index, group, behavior, facts, state.findings);
     if (valid !== null) groups.push(valid);
   }
-  return { groups, emitted: { groups: names, emitting, isIncomplete } };
+  return { groups, emitted: { groups: names, groupMetrics, isIncomplete } };
 }
 
-function behaviorOf(work: Work, kind: EndpointKind, raw: Mapping, path: readonly string[], facts: GroupFacts): Behavior | null {
-  const before = work.findings.length;
+function behaviorOf(
+  state: ParseState,
+  kind: EndpointKind,
+  raw: Mapping,
+  path: readonly string[],
+  facts: GroupCheckContext,
+): ParsedBehavior | null {
+  const before = state.findings.length;
   // Accepts the British spelling.
   const key = raw.behavior === undefined && raw.behaviour !== undefined ? 'behaviour' : 'behavior';
-  const options = check(work, kind.options, raw[key] ?? {}, [...path, key]);
-  if (work.findings.length > before) return null;
+  const options = checkValue(state, kind.options, raw[key] ?? {}, [...path, key]);
+  if (state.findings.length > before) return null;
   const behavior = { kind, options };
-  checkBehavior(behavior, [...path, key], facts.machine, work.findings);
-  remarkOnBehavior(behavior, raw[key], [...path, key], facts.machine, work.remarks);
+  checkBehavior(behavior, [...path, key], facts.machine, state.findings);
+  collectBehaviorWarnings(behavior, raw[key], [...path, key], facts.machine, state.warnings);
   return behavior;
 }
 
 /** Adds the file, line, column and key to findings. Findings caused by a variable without a value are omitted. */
-function placed({ substituted }: Work, findings: readonly Finding[], source: Source, file: string): Problem[] {
+function locateFindings({ substituted }: ParseState, findings: readonly ScenarioFinding[], source: YamlSource, file: string): Problem[] {
   const problems: Problem[] = [];
   for (const finding of findings) {
     const path = pathAsWritten(source.value, finding.path);
@@ -234,20 +241,20 @@ function placed({ substituted }: Work, findings: readonly Finding[], source: Sou
     const shown = { code, message, ...(hint === undefined ? {} : { hint }) };
     const first = String(path[0] ?? '');
     if (first.startsWith('-e ')) problems.push({ ...shown, key: first });
-    else problems.push({ ...shown, file, ...source.placeOf(path, part), key: keyText(path) });
+    else problems.push({ ...shown, file, ...source.positionOf(path, part), key: keyText(path) });
   }
   const seen = new Set<string>();
   return problems.filter(({ line, column, key, message }) => {
-    const mark = `${line}:${column}:${key}:${message}`;
-    return seen.has(mark) ? false : seen.add(mark);
+    const id = `${line}:${column}:${key}:${message}`;
+    return seen.has(id) ? false : seen.add(id);
   });
 }
 
 /** Records which files a scenario uses, so that the bundle can include them. */
-function watched(files: ScenarioFiles, used: Set<string>): ScenarioFiles {
-  const note = (path: string, isThere: boolean): boolean => {
-    if (isThere) used.add(path);
-    return isThere;
+function recordingFileUse(files: ScenarioFiles, used: Set<string>): ScenarioFiles {
+  const note = (path: string, exists: boolean): boolean => {
+    if (exists) used.add(path);
+    return exists;
   };
   return {
     read: (path) => {

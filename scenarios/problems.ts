@@ -2,7 +2,7 @@
 // format, and color only highlights the position and the hint. Problems are sorted by line, so that they can be fixed
 // from top to bottom.
 
-import { clean } from '../node/base/clean-text.ts';
+import { sanitizeLine } from '../node/base/clean-text.ts';
 import type { Problem } from '../node/base/errors.ts';
 
 const RED = '\u001b[31m';
@@ -13,9 +13,9 @@ const RESET = '\u001b[0m';
 export function renderProblem(problem: Problem, withColor = false): string {
   const paint = (code: string, text: string): string => (withColor && text !== '' ? `${code}${text}${RESET}` : text);
   const position = problem.line === undefined ? '' : `:${problem.line}:${problem.column ?? 1}`;
-  const place = problem.file === undefined ? '' : clean(`${problem.file}${position}`);
-  const hint = problem.hint === undefined ? '' : paint(DIM, `(${clean(problem.hint)})`);
-  return [paint(RED, place), clean(problem.key ?? ''), clean(problem.message), hint].filter((part) => part !== '').join('  ');
+  const place = problem.file === undefined ? '' : sanitizeLine(`${problem.file}${position}`);
+  const hint = problem.hint === undefined ? '' : paint(DIM, `(${sanitizeLine(problem.hint)})`);
+  return [paint(RED, place), sanitizeLine(problem.key ?? ''), sanitizeLine(problem.message), hint].filter((part) => part !== '').join('  ');
 }
 
 /** Formats an informational note about a file. */
@@ -31,7 +31,7 @@ export function renderProblems(problems: readonly Problem[], withColor = false):
     .map((problem) => renderProblem(problem, withColor));
   if (problems.length > PROBLEMS_SHOWN) lines.push(`... and ${problems.length - PROBLEMS_SHOWN} more`);
   const files = new Set(problems.map((problem) => problem.file).filter((file) => file !== undefined));
-  const where = files.size === 1 ? ` in ${clean([...files][0] ?? '')}` : '';
+  const where = files.size === 1 ? ` in ${sanitizeLine([...files][0] ?? '')}` : '';
   return [...lines, `${problems.length} ${problems.length === 1 ? 'problem' : 'problems'}${where}`].join('\n');
 }
 

@@ -2,7 +2,7 @@
 // the endpoint type. The result is ordinary scenario text that is saved in the run folder as a starting point.
 
 import { formatDuration } from '../node/base/duration.ts';
-import { plainName } from '../node/base/plain-name.ts';
+import { slugify } from '../node/base/plain-name.ts';
 
 /** Returns true for an address that can be run in place of a scenario file. */
 export const isAddress = (text: string): boolean => /^(https?|wss?|sips?|h323|wh[ie]ps?):/i.test(text);
@@ -10,12 +10,12 @@ export const isAddress = (text: string): boolean => /^(https?|wss?|sips?|h323|wh
 export const QUICK_USERS = 10;
 export const QUICK_MS = 30_000;
 /** Fraction of the run spent ramping up, at most ten seconds, because real users do not all arrive at once. */
-const RAMP_SHARE = 0.2;
+const RAMP_FRACTION = 0.2;
 const RAMP_MS_MAX = 10_000;
 
 /** Returns the durations of a ramp-up and of a hold for the remaining time. */
 export function quickStages(lengthMs: number): { readonly ramp: string; readonly hold: string } {
-  const rampMs = Math.min(RAMP_MS_MAX, Math.round(lengthMs * RAMP_SHARE));
+  const rampMs = Math.min(RAMP_MS_MAX, Math.round(lengthMs * RAMP_FRACTION));
   return { ramp: formatDuration(rampMs), hold: formatDuration(lengthMs - rampMs) };
 }
 
@@ -49,7 +49,7 @@ export function quickParts(written: string, init: QuickInit): QuickParts {
   const { ramp, hold } = quickStages(lengthMs);
   const [type, behavior, thresholds] = kinds(scheme, { address, path, isArrival: rate !== undefined });
   return {
-    name: plainName(host) || 'target',
+    name: slugify(host) || 'target',
     target: quoted(origin),
     type,
     load: `{ ${rate === undefined ? `endpoints: ${endpoints}` : `rate: ${rate}`}, shape: [{ ramp: 100%, over: ${ramp} }, { hold: ${hold} }] }`,
@@ -87,13 +87,13 @@ export function quickRun(address: string, init: QuickInit): { readonly text: str
   };
 }
 
-interface Parts {
+interface AddressParts {
   readonly host: string;
   readonly origin: string;
   readonly path: string;
 }
 
-function partsOf(address: string): Parts {
+function partsOf(address: string): AddressParts {
   const [, scheme = '', rest = ''] = /^([a-z\d]+):(?:\/\/)?(.*)$/i.exec(address) ?? [];
   const authority = /^(?:[^/?#]*:[^/?#]*@)?[^/?#;]*/.exec(rest)?.[0] ?? '';
   const host = authority.slice(authority.lastIndexOf('@') + 1);

@@ -5,36 +5,36 @@
 
 import { z } from 'zod';
 import { isEncoding } from '../node/base/decode-text.ts';
-import { callFields, judgeCall, linkFields, methodShape, wholeUrlShape } from '../node/plan/call-shape.ts';
+import { absoluteUrlSchema, callFields, linkFields, methodSchema, validateCall } from '../node/plan/call-shape.ts';
 import type { HostPick } from '../node/plan/fault-types.ts';
-import { mixShape } from '../node/plan/impairment.ts';
-import { durationShape, type Spread, statusesShape, thinkShape } from '../node/plan/option-shapes.ts';
+import { impairmentMixSchema } from '../node/plan/impairment.ts';
+import { type DurationDistribution, durationSchema, statusesSchema, thinkSchema } from '../node/plan/option-shapes.ts';
 
 /** Names are used as tag values, template names and file names. */
-const nameShape = z.string().regex(/^[A-Za-z_][\w-]{0,62}$/, 'must be a name: letters, digits, _ and -, not starting with a digit');
-const labelsShape = z.record(nameShape, z.union([z.string(), z.number(), z.boolean()]).transform(String));
+const nameSchema = z.string().regex(/^[A-Za-z_][\w-]{0,62}$/, 'must be a name: letters, digits, _ and -, not starting with a digit');
+const labelsSchema = z.record(nameSchema, z.union([z.string(), z.number(), z.boolean()]).transform(String));
 
 /** A positive duration. */
-const lengthShape = durationShape.refine((ms) => ms > 0, { message: 'must be longer than 0s' });
+const positiveDurationSchema = durationSchema.refine((ms) => ms > 0, { message: 'must be longer than 0s' });
 
-const scalarShape = z.union([z.string(), z.number(), z.boolean()]);
+const scalarSchema = z.union([z.string(), z.number(), z.boolean()]);
 
-export const variableShape = z.union([
-  scalarShape.describe('Short for {default: ...}.'),
+export const variableSchema = z.union([
+  scalarSchema.describe('Short for {default: ...}.'),
   z.strictObject({
-    default: scalarShape.optional(),
+    default: scalarSchema.optional(),
     description: z.string().optional(),
     required: z.boolean().optional().describe('The value must be passed with -e NAME=VALUE.'),
     type: z.enum(['string', 'number', 'boolean']).optional().describe('Type of a variable that has no default. Defaults to string.'),
   }),
 ]);
 
-export const targetShape = z
+export const targetSchema = z
   .string()
   .min(1)
   .describe('Base URL or host:port, available as ${targets.NAME}. Load is sent only to the listed targets.');
 
-export const dataShape = z.strictObject({
+export const dataSchema = z.strictObject({
   file: z.string().min(1).describe('A CSV file with a header line, or an .xlsx workbook. The path is relative to the scenario.'),
   unique: z
     .boolean()
@@ -52,41 +52,41 @@ export const dataShape = z.strictObject({
 const meetingCallFields = {
   ...callFields,
   ...linkFields,
-  url: wholeUrlShape,
-  timeout: lengthShape.default(10_000),
+  url: absoluteUrlSchema,
+  timeout: positiveDurationSchema.default(10_000),
   rate: z.number().positive().max(10_000).default(50).describe('Requests per second per worker.'),
 };
 
-export const provisionShape = z
+export const provisionSchema = z
   .strictObject({
     ...meetingCallFields,
-    method: methodShape.default('POST'),
-    expect: statusesShape.default([[200, 299]]),
+    method: methodSchema.default('POST'),
+    expect: statusesSchema.default([[200, 299]]),
   })
-  .superRefine(judgeCall);
+  .superRefine(validateCall);
 
-export const teardownShape = z
+export const teardownSchema = z
   .strictObject({
     ...meetingCallFields,
-    method: methodShape.default('DELETE'),
-    expect: statusesShape.default([
+    method: methodSchema.default('DELETE'),
+    expect: statusesSchema.default([
       [200, 299],
       [404, 404],
       [410, 410],
     ]),
   })
-  .superRefine(judgeCall);
+  .superRefine(validateCall);
 
-export const meetingsShape = z.strictObject({
+export const meetingsSchema = z.strictObject({
   count: z.int().min(1).max(1_000_000),
-  provision: provisionShape
+  provision: provisionSchema
     .optional()
     .describe('The HTTP request that creates one meeting. Omit it if the meetings already exist or need no setup.'),
-  teardown: teardownShape.optional().describe('The HTTP request that deletes one meeting at the end of the run.'),
+  teardown: teardownSchema.optional().describe('The HTTP request that deletes one meeting at the end of the run.'),
 });
 
 /** `200`, or `50%` of the group's endpoints or rate. */
-const levelShape = z.union([
+const levelSchema = z.union([
   z.number().min(0).max(10_000_000),
   z.string().regex(/^\s*\d+(\.\d+)?\s*%\s*$/, 'must be a number or a percentage such as 50%'),
 ]);
@@ -102,19 +102,21 @@ export const STAGES = {
 export type StageName = keyof typeof STAGES;
 export const STAGE_NAMES = Object.keys(STAGES) as StageName[];
 
-export const stageShape = z
+export const stageSchema = z
   .strictObject({
-    ramp: levelShape.optional().describe('Changes the load linearly to this level during `over`.'),
-    hold: lengthShape.optional().describe('Keeps the current level for this duration.'),
-    step: levelShape.optional().describe('Jumps to this level and keeps it for the duration `for`.'),
-    spike: levelShape.optional().describe('Rises to this level during `over`, keeps it for the duration `for`, and returns during `over`.'),
-    sawtooth: levelShape
+    ramp: levelSchema.optional().describe('Changes the load linearly to this level during `over`.'),
+    hold: positiveDurationSchema.optional().describe('Keeps the current level for this duration.'),
+    step: levelSchema.optional().describe('Jumps to this level and keeps it for the duration `for`.'),
+    spike: levelSchema
+      .optional()
+      .describe('Rises to this level during `over`, keeps it for the duration `for`, and returns during `over`.'),
+    sawtooth: levelSchema
       .optional()
       .describe('Rises from `low` to this level during each `period` and then drops back to `low`. `times` is the number of periods.'),
-    over: lengthShape.optional(),
-    for: durationShape.optional(),
-    low: levelShape.optional(),
-    period: lengthShape.optional(),
+    over: positiveDurationSchema.optional(),
+    for: durationSchema.optional(),
+    low: levelSchema.optional(),
+    period: positiveDurationSchema.optional(),
     times: z.int().min(1).max(1000).optional(),
   })
   .superRefine((stage, context) => {
@@ -142,7 +144,7 @@ export const stageShape = z
     }
   });
 
-export const loadShape = z.strictObject({
+export const loadSchema = z.strictObject({
   endpoints: z.number().min(0).max(1_000_000).optional().describe('Number of concurrent endpoints (virtual users) at 100% of the shape.'),
   rate: z
     .number()
@@ -151,21 +153,27 @@ export const loadShape = z.strictObject({
     .optional()
     .describe('Arrivals per second (open model) at 100% of the shape. Each session lasts for `stay`.'),
   arrivals: z.enum(['even', 'poisson']).default('even').describe('Distribution of the arrivals of a `rate`.'),
-  start: levelShape.default(0).describe('Load level at the start of the run.'),
-  shape: z.array(stageShape).min(1).max(200),
+  start: levelSchema.default(0).describe('Load level at the start of the run.'),
+  shape: z.array(stageSchema).min(1).max(200),
 });
 
-export const spreadShape = z.union([
-  thinkShape,
+export const spreadSchema = z.union([
+  thinkSchema,
   z
-    .strictObject({ lognormal: z.strictObject({ median: lengthShape, sigma: z.number().positive().max(3), max: lengthShape.optional() }) })
-    .transform(({ lognormal: { median, sigma, max } }): Spread => {
+    .strictObject({
+      lognormal: z.strictObject({
+        median: positiveDurationSchema,
+        sigma: z.number().positive().max(3),
+        max: positiveDurationSchema.optional(),
+      }),
+    })
+    .transform(({ lognormal: { median, sigma, max } }): DurationDistribution => {
       return { distribution: 'lognormal', medianMs: median, sigma, minMs: 0, maxMs: max ?? median * Math.exp(3 * sigma) };
     })
     .meta({ description: '{lognormal: {median, sigma}}: a log-normal distribution, typical of real session durations.' }),
 ]);
 
-export const groupShape = z.strictObject({
+export const groupSchema = z.strictObject({
   type: z.string().min(1).describe('Endpoint type: http, websocket, exec, ...'),
   description: z.string().default(''),
   perMeeting: z
@@ -178,34 +186,37 @@ export const groupShape = z.strictObject({
     .enum(['round-robin', 'fill', 'none'])
     .optional()
     .describe('How endpoints are assigned to meetings. Defaults to round-robin with perMeeting.'),
-  load: loadShape,
+  load: loadSchema,
   behavior: z.unknown().optional().describe('Options of the endpoint type.'),
-  stay: spreadShape.optional().describe('Duration of one session. With load.endpoints, an endpoint then leaves and rejoins (churn).'),
-  pause: spreadShape.optional().describe('Wait between leaving and rejoining.'),
-  constraints: labelsShape.default({}).describe('Labels that a node must have to run this group: {region: eu}.'),
-  tags: labelsShape.default({}),
-  impairment: mixShape.optional(),
+  stay: spreadSchema.optional().describe('Duration of one session. With load.endpoints, an endpoint then leaves and rejoins (churn).'),
+  pause: spreadSchema.optional().describe('Wait between leaving and rejoining.'),
+  constraints: labelsSchema.default({}).describe('Labels that a node must have to run this group: {region: eu}.'),
+  tags: labelsSchema.default({}),
+  impairment: impairmentMixSchema.optional(),
   data: z.string().optional().describe('Name of a table under data:. Its columns are available as ${data.COLUMN}.'),
-  gracefulStop: durationShape.optional().describe('Time that endpoints get to finish when they are asked to leave.'),
+  gracefulStop: durationSchema.optional().describe('Time that endpoints get to finish when they are asked to leave.'),
 });
 
-export const thresholdShape = z.union([
+export const thresholdSchema = z.union([
   z.string(),
   z.strictObject({
     threshold: z.string(),
     abortOnFail: z.boolean().default(false),
-    delayAbortEval: durationShape.default(0),
+    delayAbortEval: durationSchema.default(0),
   }),
 ]);
-export const thresholdListShape = z.union([thresholdShape, z.array(thresholdShape).min(1)]);
+export const thresholdListSchema = z.union([thresholdSchema, z.array(thresholdSchema).min(1)]);
 
 /** Thresholds that are evaluated over the last seconds. They never abort a run. */
-export const conditionListShape = z.union([z.string(), z.array(z.string()).min(1)]);
-const conditionsShape = z.record(z.string(), conditionListShape);
+export const conditionListSchema = z.union([z.string(), z.array(z.string()).min(1)]);
+const conditionsSchema = z.record(z.string(), conditionListSchema);
 
-const placeShape = labelsShape.refine((labels) => JSON.stringify(labels).length <= 400, 'has more or longer labels than a host can have');
+const hostLabelsSchema = labelsSchema.refine(
+  (labels) => JSON.stringify(labels).length <= 400,
+  'has more or longer labels than a host can have',
+);
 
-const pickShape = z
+const pickSchema = z
   .union([
     z.enum(['one', 'all']),
     z.int().min(1).max(10_000),
@@ -220,46 +231,46 @@ const pickShape = z
 
 /** The keys that all faults share. A fault also has one key for its type, whose schema that type defines. */
 export const faultFields = {
-  at: durationShape.optional().describe('Start time, measured from the start of the load.'),
+  at: durationSchema.optional().describe('Start time, measured from the start of the load.'),
   after: z
-    .union([z.string(), conditionsShape])
+    .union([z.string(), conditionsSchema])
     .optional()
     .describe('Starts when the fault with this name has ended, or when these thresholds are first met.'),
-  wait: durationShape.optional().describe('Delay between the `after` condition and the start of this fault.'),
-  for: lengthShape.optional().describe('Duration, after which the fault is healed. Not allowed for instantaneous faults.'),
+  wait: durationSchema.optional().describe('Delay between the `after` condition and the start of this fault.'),
+  for: positiveDurationSchema.optional().describe('Duration, after which the fault is healed. Not allowed for instantaneous faults.'),
   where: z
-    .union([placeShape, z.array(placeShape).min(1).max(32)])
+    .union([hostLabelsSchema, z.array(hostLabelsSchema).min(1).max(32)])
     .optional()
     .describe('Labels that a host must have: {role: media}. With a list, any one entry must match.'),
-  pick: pickShape.optional().describe("Number of matching hosts to affect: one, all, 2, 50%. The run's seed selects them."),
-  recoverWithin: lengthShape.optional().describe('Time after healing within which the steady state must return. Default: 1m.'),
+  pick: pickSchema.optional().describe("Number of matching hosts to affect: one, all, 2, 50%. The run's seed selects them."),
+  recoverWithin: positiveDurationSchema.optional().describe('Time after healing within which the steady state must return. Default: 1m.'),
   search: z
-    .strictObject({ for: lengthShape.optional(), pick: pickShape.optional() })
+    .strictObject({ for: positiveDurationSchema.optional(), pick: pickSchema.optional() })
     .optional()
     .describe(
       'Repeats the fault with increasing severity until the service does not recover: doubles the duration up to `for`, or adds one host up to `pick`.',
     ),
 };
 
-export const timetableSections = {
+export const faultScheduleSections = {
   scouts: z.int().min(0).max(1000).optional().describe('Number of scouts that must have joined before the load starts.'),
-  steady: conditionsShape.optional().describe('The steady state: thresholds that must be met before each fault, and again after it.'),
-  steadyOver: durationShape
+  steady: conditionsSchema.optional().describe('The steady state: thresholds that must be met before each fault, and again after it.'),
+  steadyOver: durationSchema
     .refine((ms) => ms >= 1000 && ms <= 60_000, 'must be from 1s to 1m')
     .prefault('5s')
     .describe('Length of the recent interval over which the steady state is evaluated.'),
 };
 
 /** `typeFields` holds the options schema of each fault type, by name. */
-export function faultsShapeOf(typeFields: Readonly<Record<string, z.ZodType>>): z.ZodType {
+export function faultsSchemaOf(typeFields: Readonly<Record<string, z.ZodType>>): z.ZodType {
   const fault = z.strictObject({ ...faultFields, ...typeFields });
   return z
-    .union([z.record(nameShape, fault), z.array(fault.extend({ name: nameShape }))])
+    .union([z.record(nameSchema, fault), z.array(fault.extend({ name: nameSchema }))])
     .optional()
     .describe('Faults to inject while the load runs.');
 }
 
-export const policiesShape = z.strictObject({
+export const policiesSchema = z.strictObject({
   onNodeLoss: z
     .union([
       z.enum(['reassign', 'fail']),
@@ -273,36 +284,36 @@ export const policiesShape = z.strictObject({
 export const scalarSections = {
   name: z.string().min(1).max(100),
   description: z.string().default(''),
-  deadline: lengthShape.optional().describe('Hard time limit for the whole run (exit code 115).'),
-  setupTimeout: lengthShape.default(60_000).describe('Time limit for preparing meetings and data (exit code 100).'),
-  gracefulStop: durationShape.default(10_000).describe('Time that endpoints get to finish at the end of the run.'),
+  deadline: positiveDurationSchema.optional().describe('Hard time limit for the whole run (exit code 115).'),
+  setupTimeout: positiveDurationSchema.default(60_000).describe('Time limit for preparing meetings and data (exit code 100).'),
+  gracefulStop: durationSchema.default(10_000).describe('Time that endpoints get to finish at the end of the run.'),
   seed: z.int().min(0).max(0xffffffff).default(1).describe('Seed for all randomness in the run.'),
-  policies: policiesShape.prefault({}),
-  tags: labelsShape.default({}),
+  policies: policiesSchema.prefault({}),
+  tags: labelsSchema.default({}),
   shards: z
     .strictObject({ endpoints: z.int().min(1).max(10_000).optional(), meetings: z.int().min(1).max(10_000).optional() })
     .prefault({})
     .describe('Advanced: endpoints and meetings per shard, the unit that is reassigned when a node is lost.'),
-  meetings: meetingsShape.optional(),
+  meetings: meetingsSchema.optional(),
   total: z
     .strictObject({
       endpoints: z.int().min(1).max(10_000_000).optional().describe('Peak number of concurrent endpoints across all groups (--users).'),
       rate: z.number().positive().max(1_000_000).optional().describe('Peak arrivals per second across all groups (--rate).'),
-      for: lengthShape.optional().describe('Duration of the load (--for).'),
+      for: positiveDurationSchema.optional().describe('Duration of the load (--for).'),
     })
     .prefault({})
     .describe('Scales the load as a whole. Groups keep their proportions and shapes.'),
 };
 
-export const scenarioShape = z.strictObject({
+export const scenarioSchema = z.strictObject({
   ...scalarSections,
-  variables: z.record(nameShape, variableShape).optional(),
-  targets: z.record(nameShape, targetShape).optional(),
-  data: z.record(nameShape, dataShape).optional(),
-  groups: z.record(nameShape, groupShape),
-  thresholds: z.record(z.string(), thresholdListShape).optional(),
-  faults: faultsShapeOf({}),
-  ...timetableSections,
+  variables: z.record(nameSchema, variableSchema).optional(),
+  targets: z.record(nameSchema, targetSchema).optional(),
+  data: z.record(nameSchema, dataSchema).optional(),
+  groups: z.record(nameSchema, groupSchema),
+  thresholds: z.record(z.string(), thresholdListSchema).optional(),
+  faults: faultsSchemaOf({}),
+  ...faultScheduleSections,
 });
 
-export const isName = (text: string): boolean => nameShape.safeParse(text).success;
+export const isName = (text: string): boolean => nameSchema.safeParse(text).success;

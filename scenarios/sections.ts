@@ -3,37 +3,37 @@
 import type { Problem } from '../node/base/errors.ts';
 import { targetPatternOf } from '../node/base/host-port.ts';
 import type { DataTable } from '../node/plan/scenario-types.ts';
-import { putIn } from '../node/plan/substitute.ts';
+import { substituteKnown } from '../node/plan/substitute.ts';
 import { isMapping } from './check-shape.ts';
 import type { ScenarioFiles } from './endpoint-kind.ts';
 import { readTable } from './read-table.ts';
-import { dataShape, isName, targetShape } from './schema.ts';
-import { type Finding, findingsOf, kindOf } from './shape-problems.ts';
-import type { Resolved } from './variables.ts';
+import { dataSchema, isName, targetSchema } from './schema.ts';
+import { findingsOf, kindOf, type ScenarioFinding } from './shape-problems.ts';
+import type { ResolvedVariables } from './variables.ts';
 
-export interface Loaded {
+export interface LoadedTables {
   readonly tables: ReadonlyMap<string, DataTable>;
   readonly names: readonly string[];
-  readonly findings: readonly Finding[];
+  readonly findings: readonly ScenarioFinding[];
   /** Notes on ambiguities in the files and how they were resolved. */
   readonly notes: readonly Problem[];
 }
 
-export function loadTables(section: unknown, resolved: Resolved, files: ScenarioFiles): Loaded {
+export function loadTables(section: unknown, resolved: ResolvedVariables, files: ScenarioFiles): LoadedTables {
   const tables = new Map<string, DataTable>();
-  const findings: Finding[] = notMapping(section, ['data']);
+  const findings: ScenarioFinding[] = notMapping(section, ['data']);
   const notes: Problem[] = [];
   const written = isMapping(section) ? section : {};
   for (const [name, value] of Object.entries(written)) {
     const path = ['data', name];
     if (!isName(name))
       findings.push({ path, part: 'key', code: 'QUILT_SCENARIO_NAME', message: 'must be a name: letters, digits, _ and -' });
-    const parsed = dataShape.safeParse(value);
+    const parsed = dataSchema.safeParse(value);
     if (!parsed.success) {
-      findings.push(...findingsOf(parsed.error.issues, dataShape, value, path));
+      findings.push(...findingsOf(parsed.error.issues, dataSchema, value, path));
       continue;
     }
-    const file = String(putIn(parsed.data.file, resolved.known));
+    const file = String(substituteKnown(parsed.data.file, resolved.known));
     const read = readTable({ ...parsed.data, name, file }, files);
     if (read.ok) {
       tables.set(name, read.value.table);
@@ -50,15 +50,20 @@ export function loadTables(section: unknown, resolved: Resolved, files: Scenario
 }
 
 /** Checks that each target is a string with a host and a port. `targets` holds the values after substitution. */
-export function checkTargets(section: unknown, targets: Readonly<Record<string, string>>, resolved: Resolved, findings: Finding[]): void {
+export function checkTargets(
+  section: unknown,
+  targets: Readonly<Record<string, string>>,
+  resolved: ResolvedVariables,
+  findings: ScenarioFinding[],
+): void {
   findings.push(...notMapping(section, ['targets']));
   for (const [name, value] of Object.entries(isMapping(section) ? section : {})) {
     const path = ['targets', name];
     if (!isName(name))
       findings.push({ path, part: 'key', code: 'QUILT_SCENARIO_NAME', message: 'must be a name: letters, digits, _ and -' });
-    const parsed = targetShape.safeParse(value);
-    if (!parsed.success) findings.push(...findingsOf(parsed.error.issues, targetShape, value, path));
-    else if (targetPatternOf(targets[name] ?? '') === null && !resolved.standIns.has(`targets.${name}`)) {
+    const parsed = targetSchema.safeParse(value);
+    if (!parsed.success) findings.push(...findingsOf(parsed.error.issues, targetSchema, value, path));
+    else if (targetPatternOf(targets[name] ?? '') === null && !resolved.placeholders.has(`targets.${name}`)) {
       findings.push({
         path,
         part: 'value',
@@ -75,7 +80,7 @@ function portTooLarge(target: string): string | null {
   return port === undefined || Number(port) <= 65_535 ? null : `port ${port} is out of range`;
 }
 
-function notMapping(section: unknown, path: readonly string[]): Finding[] {
+function notMapping(section: unknown, path: readonly string[]): ScenarioFinding[] {
   if (section === undefined || section === null || isMapping(section)) return [];
   return [{ path, part: 'value', code: 'QUILT_SCENARIO_TYPE', message: `must be a map of names, not ${kindOf(section)}` }];
 }

@@ -6,7 +6,7 @@ import { nearest, suggestion } from '../node/base/suggest.ts';
 import { standardKey } from './key-aliases.ts';
 
 /** A problem that has no position in the file yet. `part` tells whether the key or the value is wrong. */
-export interface Finding {
+export interface ScenarioFinding {
   readonly path: readonly PropertyKey[];
   readonly part: 'key' | 'value';
   readonly code: `QUILT_${string}`;
@@ -17,7 +17,7 @@ export interface Finding {
 type Issue = z.core.$ZodIssue;
 
 /** `path` is the location of `value` in the file. `schema` provides the known keys for suggestions. */
-export function findingsOf(issues: readonly Issue[], schema: ZodType, value: unknown, path: readonly PropertyKey[]): Finding[] {
+export function findingsOf(issues: readonly Issue[], schema: ZodType, value: unknown, path: readonly PropertyKey[]): ScenarioFinding[] {
   const findings = issues.flatMap((issue) => findingsOfIssue(issue, schema, value, path));
   // If `ovr` is a misspelling of `over`, the missing `over` is the same mistake.
   const meant = new Set(findings.flatMap(({ path: at, meantKey }) => (meantKey ? [[...at.slice(0, -1), meantKey].join('\u0000')] : [])));
@@ -26,13 +26,13 @@ export function findingsOf(issues: readonly Issue[], schema: ZodType, value: unk
     .map(({ meantKey: _meantKey, isMissing: _isMissing, ...finding }) => finding);
 }
 
-interface ShapeFinding extends Finding {
+interface SchemaFinding extends ScenarioFinding {
   /** For an unknown key: the known key that was probably intended. */
   readonly meantKey?: string | null;
   readonly isMissing?: boolean;
 }
 
-function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: readonly PropertyKey[]): ShapeFinding[] {
+function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: readonly PropertyKey[]): SchemaFinding[] {
   const path = [...base, ...issue.path];
   if (issue.code === 'unrecognized_keys') {
     const known = keysAt(schema, issue.path);
@@ -87,7 +87,7 @@ function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: re
 const QUOTE_IT = 'quote it: ';
 
 /** YAML reads 0049171 as 49171, so the hint must quote the original spelling, or the user would dial another number. */
-export function asSpelled(finding: Finding, spelling: string | undefined): Finding {
+export function asSpelled(finding: ScenarioFinding, spelling: string | undefined): ScenarioFinding {
   if (spelling === undefined || !finding.hint?.startsWith(QUOTE_IT)) return finding;
   return { ...finding, hint: `${QUOTE_IT}'${spelling}'` };
 }
@@ -99,7 +99,7 @@ function nameHint(key: string): string | undefined {
 }
 
 /** Hints for the key names that other tools use. */
-const HABITS: Readonly<Record<string, readonly [known: string, here: string]>> = {
+const FOREIGN_KEY_HINTS: Readonly<Record<string, readonly [known: string, here: string]>> = {
   body: ['json', 'json, text or form'],
   data: ['json', 'json, text or form'],
   verb: ['method', 'method'],
@@ -121,7 +121,7 @@ const HABITS: Readonly<Record<string, readonly [known: string, here: string]>> =
 };
 
 /** Keys that belong under `load` but are often written next to it. */
-const OF_LOAD: Readonly<Record<string, string>> = {
+const LOAD_KEY_EXAMPLES: Readonly<Record<string, string>> = {
   count: 'endpoints: 50',
   endpoints: 'endpoints: 50',
   users: 'endpoints: 50',
@@ -137,18 +137,19 @@ function nearestKey(key: string, known: readonly string[]): string | null {
 
 export function hintForKey(key: string, known: readonly string[]): string {
   const near = nearestKey(key, known);
-  return habitHint(key, known) ?? (near === null ? suggestion(key, known.map(standardKey)) : `did you mean ${standardKey(near)}?`);
+  return foreignKeyHint(key, known) ?? (near === null ? suggestion(key, known.map(standardKey)) : `did you mean ${standardKey(near)}?`);
 }
 
-function adviceForKey(key: string, known: readonly string[]): Pick<ShapeFinding, 'hint' | 'meantKey'> {
-  return { hint: hintForKey(key, known), meantKey: habitHint(key, known) === null ? nearestKey(key, known) : null };
+function adviceForKey(key: string, known: readonly string[]): Pick<SchemaFinding, 'hint' | 'meantKey'> {
+  return { hint: hintForKey(key, known), meantKey: foreignKeyHint(key, known) === null ? nearestKey(key, known) : null };
 }
 
-function habitHint(key: string, known: readonly string[]): string | null {
+function foreignKeyHint(key: string, known: readonly string[]): string | null {
   // `{ endpoints: 1,000 }` has a key 000.
   if (/^\d+$/.test(key)) return 'a comma ends a value here: write numbers without thousands separators';
-  if (known.includes('load') && Object.hasOwn(OF_LOAD, key)) return `it belongs under load: { ${OF_LOAD[key]}, shape: ... }`;
-  const habit = HABITS[key];
+  if (known.includes('load') && Object.hasOwn(LOAD_KEY_EXAMPLES, key))
+    return `it belongs under load: { ${LOAD_KEY_EXAMPLES[key]}, shape: ... }`;
+  const habit = FOREIGN_KEY_HINTS[key];
   return habit !== undefined && known.includes(habit[0]) ? `the equivalent is ${habit[1]}` : null;
 }
 
@@ -167,10 +168,10 @@ function messageOf(issue: Issue, found: unknown): string {
   }
 }
 
-function tooSmallOrBig(inclusive: string, exclusive: string, bound: number | bigint, isInclusive: boolean, origin: string): string {
-  const amount = `${isInclusive ? inclusive : exclusive} ${bound}`;
-  if (origin === 'string') return bound === 1 ? 'must not be empty' : `must have ${amount} characters`;
-  if (origin === 'array') return `must have ${amount} ${bound === 1 ? 'entry' : 'entries'}`;
+function tooSmallOrBig(inclusive: string, exclusive: string, limit: number | bigint, isInclusive: boolean, origin: string): string {
+  const amount = `${isInclusive ? inclusive : exclusive} ${limit}`;
+  if (origin === 'string') return limit === 1 ? 'must not be empty' : `must have ${amount} characters`;
+  if (origin === 'array') return `must have ${amount} ${limit === 1 ? 'entry' : 'entries'}`;
   return `must be ${amount}`;
 }
 
@@ -180,7 +181,7 @@ function hintFor(issue: Issue, found: unknown, path: readonly PropertyKey[]): st
   }
   if (issue.code === 'invalid_type' && issue.expected === 'string' && (typeof found === 'number' || typeof found === 'boolean')) {
     if (looksLikeDuration(path)) return 'write a duration such as 10s';
-    return shareHint(found, path) ?? `${QUOTE_IT}'${String(found)}'`;
+    return percentageHint(found, path) ?? `${QUOTE_IT}'${String(found)}'`;
   }
   if (issue.code === 'invalid_type' && issue.expected === 'object') return SHORTEST_MAPS.get(path.at(-1));
   return undefined;
@@ -197,12 +198,12 @@ const durationKeys =
   /^(over|for|hold|period|stay|pause|timeout|deadline|setupTimeout|gracefulStop|delayAbortEval|think|every|wait|start|at|recoverWithin|steadyOver|expires|after|silenceMax|firstPacketWithin|keyframeEvery)$|Timeout$/;
 const looksLikeDuration = (path: readonly PropertyKey[]): boolean => durationKeys.test(String(path.at(-1) ?? ''));
 
-const unitlessDuration = (found: number): Pick<Finding, 'message' | 'hint'> => ({
+const unitlessDuration = (found: number): Pick<ScenarioFinding, 'message' | 'hint'> => ({
   message: `must be a duration, not ${found}`,
   hint: `add a unit: ${found}s`,
 });
 
-const shareHint = (found: unknown, path: readonly PropertyKey[]): string | undefined =>
+const percentageHint = (found: unknown, path: readonly PropertyKey[]): string | undefined =>
   typeof found === 'number' && /^(share|loss|reorder|duplicate|cut)$/.test(String(path.at(-1)))
     ? 'write it as a percentage: 2%'
     : undefined;
@@ -238,7 +239,7 @@ function costOf(issues: readonly Issue[], value: unknown): number {
   return cost;
 }
 
-function unionFinding(path: readonly PropertyKey[], allowed: readonly string[], found: unknown): Finding {
+function unionFinding(path: readonly PropertyKey[], allowed: readonly string[], found: unknown): ScenarioFinding {
   const wanted = [...new Set(allowed)];
   const [list, key] = path.slice(-2);
   // `captures: { text: true }` specifies a source but no name.
@@ -251,7 +252,7 @@ function unionFinding(path: readonly PropertyKey[], allowed: readonly string[], 
       ? typoHint(found, wanted)
       : typeof found === 'number' && wanted.join() === 'text,a list'
         ? `${QUOTE_IT}'${found}'`
-        : shareHint(found, path);
+        : percentageHint(found, path);
   const message = `must be ${wanted.join(' or ') || 'something else'}, not ${kindOf(found)}`;
   return { path, part: 'value', code: 'QUILT_SCENARIO_TYPE', message, ...(hint === undefined ? {} : { hint }) };
 }

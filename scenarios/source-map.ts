@@ -20,13 +20,13 @@ import {
 import { withLineFeeds } from '../node/base/decode-text.ts';
 import type { Problem, Result } from '../node/base/errors.ts';
 import { exactNumber } from '../node/base/exact-number.ts';
-import { THOUSANDS } from './coerce.ts';
+import { AMBIGUOUS_THOUSANDS } from './coerce.ts';
 
 export const SCENARIO_BYTES_MAX = 1024 * 1024;
 /** Limit on alias expansion, enforced by the `yaml` library. */
 const ALIAS_COUNT_MAX = 100;
 
-export interface Source {
+export interface YamlSource {
   /** Plain data: maps, lists, strings, numbers, booleans, null. */
   readonly value: unknown;
   /** Problems that still leave a usable value: duplicate keys. */
@@ -36,7 +36,7 @@ export interface Source {
   /** Returns the original spelling of a number if it differs from the printed form, as for 0471 or 1.10. */
   readonly spellingOf: (path: readonly PropertyKey[]) => string | undefined;
   /** Returns the line and column of a path's key or value. For a missing path, returns those of its nearest existing ancestor. */
-  readonly placeOf: (path: readonly PropertyKey[], part: 'key' | 'value') => { line: number; column: number };
+  readonly positionOf: (path: readonly PropertyKey[], part: 'key' | 'value') => { line: number; column: number };
 }
 
 /** Special spaces that web pages and word processors insert, in the indentation and after a colon or a dash. */
@@ -46,7 +46,7 @@ const ODD_BLANKS = /(?<=^[\s\u00a0\u2000-\u200b\u202f\u3000-]*|:|- )[\u00a0\u200
 const FIRST_FENCE = /^(\s*)```[\w-]*(?=\s*\n)/;
 const LAST_FENCE = /\n```(\s*)$/;
 
-export function readSource(written: string, file: string): Result<Source> {
+export function parseYamlSource(written: string, file: string): Result<YamlSource> {
   const text = withLineFeeds(written).replace(ODD_BLANKS, ' ').replace(FIRST_FENCE, '$1').replace(LAST_FENCE, '\n$1');
   if (text.length > SCENARIO_BYTES_MAX) {
     return {
@@ -82,20 +82,20 @@ export function readSource(written: string, file: string): Result<Source> {
     problems.push(...duplicateKeys(document).map((at) => duplicateProblem(at, file, lineCounter)));
     spelled = keepSpellings(document);
     value = document.toJS({ maxAliasCount: ALIAS_COUNT_MAX });
-    refuseCircles(value);
+    rejectCycles(value);
   } catch (error) {
     // RangeError: nested too deeply for the parser's stack. ReferenceError: aliases that would expand without limit.
     const isAliases = error instanceof ReferenceError;
     return { ok: false, problems: [isAliases ? { ...tooDeep, message: 'the aliases (*name) expand to too much data' } : tooDeep] };
   }
-  const placeOf = (path: readonly PropertyKey[], part: 'key' | 'value') => {
+  const positionOf = (path: readonly PropertyKey[], part: 'key' | 'value') => {
     const { line, col } = lineCounter.linePos(offsetOf(document, path, part));
     return { line: Math.max(1, line), column: Math.max(1, col) };
   };
   const notes = spelled.odd.map(
-    ({ path, message, hint }): Problem => ({ code: 'QUILT_ODD_VALUE', file, ...placeOf(path, 'value'), message, hint }),
+    ({ path, message, hint }): Problem => ({ code: 'QUILT_ODD_VALUE', file, ...positionOf(path, 'value'), message, hint }),
   );
-  return { ok: true, value: { value, problems, notes, spellingOf: (path) => spelled.numbers.get(path.map(String).join('.')), placeOf } };
+  return { ok: true, value: { value, problems, notes, spellingOf: (path) => spelled.numbers.get(path.map(String).join('.')), positionOf } };
 }
 
 /** Maximum bracket depth; the deepest real scenario has ten levels. It is checked first because the parser is slow on deep input. */
@@ -167,7 +167,7 @@ function keepSpellings(document: Document.Parsed): Spelled {
       if (path[0] === 'variables') return;
       if (LABELS.test(text)) node.value = source;
       else if (/^[+-]?\d+$/.test(source) && !Number.isSafeInteger(value)) node.value = path.includes('json') ? exactNumber(source) : source;
-      else if (THOUSANDS.test(source))
+      else if (AMBIGUOUS_THOUSANDS.test(source))
         odd.push({ path, message: `${source} is the number ${value}`, hint: `write ${source.replace('.', '')} for thousands` });
       else if (/^[+-]?0\d|^\+\d/.test(source) || (path.includes('json') && /\.\d*0$/.test(source)))
         odd.push({ path, message: `${source} is the number ${value}`, hint: `quote it to keep '${source}'` });
@@ -185,11 +185,11 @@ function pathThrough(nodes: readonly unknown[]): PropertyKey[] {
 }
 
 /** Rejects an alias inside its own anchor, which would create a cyclic value. */
-function refuseCircles(value: unknown, above = new Set<unknown>()): void {
+function rejectCycles(value: unknown, above = new Set<unknown>()): void {
   if (typeof value !== 'object' || value === null) return;
   if (above.has(value)) throw new ReferenceError('an alias within its own anchor');
   above.add(value);
-  for (const part of Object.values(value)) refuseCircles(part, above);
+  for (const part of Object.values(value)) rejectCycles(part, above);
   above.delete(value);
 }
 

@@ -3,10 +3,10 @@
 
 import { isMap, parseDocument } from 'yaml';
 import type { ValidGroup } from '../node/plan/scenario-types.ts';
-import { endOf, peakOf } from '../node/plan/shape.ts';
-import type { Finding } from './shape-problems.ts';
+import { curveEndMs, curvePeak } from '../node/plan/shape.ts';
+import type { ScenarioFinding } from './shape-problems.ts';
 
-export interface Total {
+export interface LoadTotal {
   /** Peak number of concurrent endpoints. */
   readonly endpoints?: number | undefined;
   /** Peak arrivals per second. */
@@ -21,14 +21,14 @@ type Unit = ValidGroup['load']['unit'];
  * Divides the total in proportion to the peaks. Whole endpoints use the largest remainder method, and a group that
  * would get none takes one from the largest.
  */
-function sharesOf(peaks: readonly number[], total: number, isWhole: boolean): number[] {
+function apportion(peaks: readonly number[], total: number, isWhole: boolean): number[] {
   const sum = peaks.reduce((all, peak) => all + peak, 0);
   const exact = peaks.map((peak) => (peak * total) / sum);
   if (!isWhole) return exact;
   const whole = exact.map(Math.floor);
   const left = Math.round(total - whole.reduce((all, count) => all + count, 0));
-  const byCut = [...exact.keys()].sort((a, b) => exact[b]! - whole[b]! - (exact[a]! - whole[a]!));
-  for (const at of byCut.slice(0, left)) whole[at]! += 1;
+  const byRemainder = [...exact.keys()].sort((a, b) => exact[b]! - whole[b]! - (exact[a]! - whole[a]!));
+  for (const at of byRemainder.slice(0, left)) whole[at]! += 1;
   for (const at of whole.keys()) {
     const most = Math.max(...whole);
     if (whole[at] !== 0 || most < 2) continue;
@@ -38,25 +38,25 @@ function sharesOf(peaks: readonly number[], total: number, isWhole: boolean): nu
   return whole;
 }
 
-export function withTotal(groups: readonly ValidGroup[], total: Total, findings: Finding[]): readonly ValidGroup[] {
+export function withTotal(groups: readonly ValidGroup[], total: LoadTotal, findings: ScenarioFinding[]): readonly ValidGroup[] {
   const levels = new Map<ValidGroup, number>();
-  const share = (key: 'endpoints' | 'rate', unit: Unit): void => {
+  const scale = (key: 'endpoints' | 'rate', unit: Unit): void => {
     const wanted = total[key];
     if (wanted === undefined) return;
-    const concerned = groups.filter(({ load }) => load.unit === unit && peakOf(load.segments) > 0);
+    const concerned = groups.filter(({ load }) => load.unit === unit && curvePeak(load.segments) > 0);
     if (concerned.length === 0) {
       const message = unit === 'rate' ? 'no group has an arrival rate' : 'all groups have an arrival rate';
       const hint = unit === 'rate' ? 'set endpoints (--users) instead' : 'set rate (--rate) instead';
       findings.push({ path: ['total', key], part: 'key', code: 'QUILT_TOTAL', message, hint });
       return;
     }
-    const peaks = concerned.map(({ load }) => peakOf(load.segments));
-    const shares = sharesOf(peaks, wanted, unit === 'endpoints');
-    for (const [at, group] of concerned.entries()) levels.set(group, shares[at]! / peaks[at]!);
+    const peaks = concerned.map(({ load }) => curvePeak(load.segments));
+    const amounts = apportion(peaks, wanted, unit === 'endpoints');
+    for (const [at, group] of concerned.entries()) levels.set(group, amounts[at]! / peaks[at]!);
   };
-  share('endpoints', 'endpoints');
-  share('rate', 'rate');
-  const endMs = Math.max(0, ...groups.map(({ load }) => endOf(load.segments)));
+  scale('endpoints', 'endpoints');
+  scale('rate', 'rate');
+  const endMs = Math.max(0, ...groups.map(({ load }) => curveEndMs(load.segments)));
   const time = total.for === undefined || endMs === 0 ? 1 : total.for / endMs;
   return groups.map((group) => {
     const level = levels.get(group) ?? 1;
@@ -71,7 +71,7 @@ export function withTotal(groups: readonly ValidGroup[], total: Total, findings:
 }
 
 /** Returns the scenario text with this total added, so that every node reads the same values. Existing lines keep their numbers. */
-export function writeTotal(text: string, { endpoints, rate, for: forMs }: Total): string {
+export function writeTotal(text: string, { endpoints, rate, for: forMs }: LoadTotal): string {
   const written = {
     ...(endpoints === undefined ? {} : { endpoints }),
     ...(rate === undefined ? {} : { rate }),

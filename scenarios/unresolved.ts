@@ -5,7 +5,7 @@ import type { Problem } from '../node/base/errors.ts';
 import { hostOf, targetPatternOf } from '../node/base/host-port.ts';
 import type { ValidScenario } from '../node/plan/scenario-types.ts';
 import { keyText } from './problems.ts';
-import { readSource } from './source-map.ts';
+import { parseYamlSource } from './source-map.ts';
 
 /** `unresolved` maps each host name to the reason. */
 export function unresolvedProblems(
@@ -15,7 +15,7 @@ export function unresolvedProblems(
   unresolved: ReadonlyMap<string, string>,
 ): Problem[] {
   if (unresolved.size === 0) return [];
-  const source = readSource(text, file);
+  const source = parseYamlSource(text, file);
   const named: { path: string[]; url: string }[] = Object.entries(scenario.targets).map(([name, url]) => ({
     path: ['targets', name],
     url,
@@ -32,7 +32,7 @@ export function unresolvedProblems(
     const reason = unresolved.get(host);
     if (reason === undefined || seen.has(host)) return [];
     seen.add(host);
-    const place = source.ok ? source.value.placeOf(path, 'value') : {};
+    const place = source.ok ? source.value.positionOf(path, 'value') : {};
     const hint = 'check the spelling, or that this machine is on the right network';
     return [
       {

@@ -4,13 +4,13 @@
 
 import { nearest, suggestion } from '../node/base/suggest.ts';
 import { urlEscape } from '../node/plan/filters.ts';
-import { malformedReference, nameHint, namesIn, putIn, type Scalar } from '../node/plan/substitute.ts';
-import { numberIn, THOUSANDS, WORDS } from './coerce.ts';
+import { malformedReference, nameHint, namesIn, type Scalar, substituteKnown } from '../node/plan/substitute.ts';
+import { AMBIGUOUS_THOUSANDS, BOOLEAN_WORDS, parseLenientNumber } from './coerce.ts';
 import { OLDER_PLACEHOLDERS, withPlanPlaceholders } from './key-aliases.ts';
-import { isName, variableShape } from './schema.ts';
-import { type Finding, findingsOf } from './shape-problems.ts';
+import { isName, variableSchema } from './schema.ts';
+import { findingsOf, type ScenarioFinding } from './shape-problems.ts';
 
-export interface Resolved {
+export interface ResolvedVariables {
   /** Variable values as text, by name. */
   readonly variables: Record<string, string>;
   /** The typed values of vars.X and targets.X. */
@@ -18,8 +18,8 @@ export interface Resolved {
   /** The numeric values, for use in JSON, of number variables that `known` holds as text to keep their spelling (9.90). */
   readonly jsonNumbers: Map<string, number>;
   /** Names that have a placeholder value because the real one is missing or invalid. Problems that they cause are suppressed. */
-  readonly standIns: Set<string>;
-  readonly findings: Finding[];
+  readonly placeholders: Set<string>;
+  readonly findings: ScenarioFinding[];
 }
 
 const isMapping = (value: unknown): value is Record<string, unknown> =>
@@ -30,8 +30,8 @@ export function resolveVariables(
   section: unknown,
   given: Readonly<Record<string, string>>,
   spellingOf: (path: readonly PropertyKey[]) => string | undefined = () => undefined,
-): Resolved {
-  const resolved: Resolved = { variables: {}, known: new Map(), jsonNumbers: new Map(), standIns: new Set(), findings: [] };
+): ResolvedVariables {
+  const resolved: ResolvedVariables = { variables: {}, known: new Map(), jsonNumbers: new Map(), placeholders: new Set(), findings: [] };
   if (section !== undefined && section !== null && !isMapping(section)) {
     resolved.findings.push({ path: ['variables'], part: 'value', code: 'QUILT_SCENARIO_TYPE', message: 'must be a map of names' });
   }
@@ -61,30 +61,31 @@ interface Given {
   readonly spelling: string | undefined;
 }
 
-function declare(resolved: Resolved, name: string, written: unknown, { text, spelling }: Given): void {
+function declare(resolved: ResolvedVariables, name: string, written: unknown, { text, spelling }: Given): void {
   const path = ['variables', name];
-  const complain = (message: string, hint: string | undefined, at: readonly PropertyKey[] = path): void => {
+  const reportError = (message: string, hint: string | undefined, at: readonly PropertyKey[] = path): void => {
     resolved.findings.push({ path: at, part: 'key', code: 'QUILT_VARIABLE', message, ...(hint === undefined ? {} : { hint }) });
-    resolved.standIns.add(`vars.${name}`);
+    resolved.placeholders.add(`vars.${name}`);
   };
-  if (!isName(name)) complain('must be a name: letters, digits, _ and -', undefined);
-  const parsed = variableShape.safeParse(written);
+  if (!isName(name)) reportError('must be a name: letters, digits, _ and -', undefined);
+  const parsed = variableSchema.safeParse(written);
   if (!parsed.success) {
-    resolved.findings.push(...findingsOf(parsed.error.issues, variableShape, written, path));
-    resolved.standIns.add(`vars.${name}`);
+    resolved.findings.push(...findingsOf(parsed.error.issues, variableSchema, written, path));
+    resolved.placeholders.add(`vars.${name}`);
   }
   const options = !parsed.success ? {} : typeof parsed.data === 'object' ? parsed.data : { default: parsed.data };
   if (typeof options.default === 'string' && options.default.includes('${'))
-    complain('cannot use a reference in its default', 'combine the values where they are used');
+    reportError('cannot use a reference in its default', 'combine the values where they are used');
   const type = options.default === undefined ? (options.type ?? 'string') : typeof options.default;
-  const standIn: Scalar = type === 'number' ? 1 : type === 'boolean' ? false : 'value';
-  let value: Scalar = options.default ?? standIn;
+  const placeholder: Scalar = type === 'number' ? 1 : type === 'boolean' ? false : 'value';
+  let value: Scalar = options.default ?? placeholder;
   if (text !== undefined) {
     const typed = typedScalar(text, type);
-    if (typed === null) complain(`must be ${type === 'boolean' ? 'true or false' : `a ${type}`}, not '${text}'`, undefined, [`-e ${name}`]);
+    if (typed === null)
+      reportError(`must be ${type === 'boolean' ? 'true or false' : `a ${type}`}, not '${text}'`, undefined, [`-e ${name}`]);
     else value = typed;
   } else if (parsed.success && (options.default === undefined || options.required === true)) {
-    complain('has no value', `pass -e ${name}=VALUE${options.required === true ? '' : ', or give it a default'}`);
+    reportError('has no value', `pass -e ${name}=VALUE${options.required === true ? '' : ', or give it a default'}`);
   }
   const shown = text ?? spelling;
   // 0471 is a number where one is expected, and keeps its spelling everywhere else.
@@ -99,22 +100,23 @@ const isQuantity = (text: string): boolean => Number.isFinite(Number(text)) && !
 
 function typedScalar(text: string, type: string): Scalar | null {
   if (type === 'number') {
-    const isPlain = text.trim() !== '' && Number.isFinite(Number(text)) && !THOUSANDS.test(text.trim());
-    return isPlain ? Number(text) : (numberIn(text) ?? null);
+    const isPlain = text.trim() !== '' && Number.isFinite(Number(text)) && !AMBIGUOUS_THOUSANDS.test(text.trim());
+    return isPlain ? Number(text) : (parseLenientNumber(text) ?? null);
   }
-  if (type === 'boolean') return WORDS[text.trim().toLowerCase()] ?? null;
+  if (type === 'boolean') return BOOLEAN_WORDS[text.trim().toLowerCase()] ?? null;
   return text;
 }
 
 /** Adds targets.X to the known names. Targets may refer to variables. */
-export function resolveTargets(resolved: Resolved, section: unknown): Record<string, string> {
+export function resolveTargets(resolved: ResolvedVariables, section: unknown): Record<string, string> {
   const targets: Record<string, string> = {};
   if (!isMapping(section)) return targets;
   for (const [name, url] of Object.entries(section)) {
     if (typeof url !== 'string') continue;
-    targets[name] = String(putIn(url, resolved.known)).replaceAll('$${', () => '${');
+    targets[name] = String(substituteKnown(url, resolved.known)).replaceAll('$${', () => '${');
     resolved.known.set(`targets.${name}`, targets[name]);
-    if (namesIn(url).some((used) => resolved.standIns.has(used) || !resolved.known.has(used))) resolved.standIns.add(`targets.${name}`);
+    if (namesIn(url).some((used) => resolved.placeholders.has(used) || !resolved.known.has(used)))
+      resolved.placeholders.add(`targets.${name}`);
   }
   return targets;
 }
@@ -122,7 +124,7 @@ export function resolveTargets(resolved: Resolved, section: unknown): Record<str
 /** Returns the additional names in scope at a path. A name that ends in a dot is a prefix that matches any name. */
 export type NamesAt = (path: readonly PropertyKey[]) => readonly string[];
 
-export interface Substituted {
+export interface SubstitutedTree {
   readonly value: unknown;
   /** Keys of the paths whose value came from a reference, to distinguish '7' from 7. */
   readonly replaced: Set<string>;
@@ -140,7 +142,7 @@ function holdsJson(mapping: Record<string, unknown>, key: string, path: readonly
 }
 
 /** Returns a copy of the tree with the known values substituted, and reports every reference that can never be resolved. */
-export function substituteTree(tree: unknown, resolved: Resolved, namesAt: NamesAt): Substituted {
+export function substituteTree(tree: unknown, resolved: ResolvedVariables, namesAt: NamesAt): SubstitutedTree {
   const replaced = new Set<string>();
   const poisoned = new Set<string>();
   const knownInJson = new Map([...resolved.known, ...resolved.jsonNumbers]);
@@ -149,11 +151,11 @@ export function substituteTree(tree: unknown, resolved: Resolved, namesAt: Names
       if (!value.includes('${')) return value;
       const isKnown = checkReferences(value, path, resolved, namesAt);
       if (!isKnown) poisoned.add(pathKey(path));
-      const asJson = isJson ? putIn(value, knownInJson) : undefined;
+      const asJson = isJson ? substituteKnown(value, knownInJson) : undefined;
       const escapeAt = path.at(-1) === 'url' || path.at(-1) === 'goto' ? urlEscape : undefined;
-      const put = typeof asJson === 'number' ? asJson : putIn(value, resolved.known, escapeAt);
+      const put = typeof asJson === 'number' ? asJson : substituteKnown(value, resolved.known, escapeAt);
       if (put !== value) replaced.add(pathKey(path));
-      if (namesIn(value).some((name) => resolved.standIns.has(name))) poisoned.add(pathKey(path));
+      if (namesIn(value).some((name) => resolved.placeholders.has(name))) poisoned.add(pathKey(path));
       return typeof put === 'string' ? withPlanPlaceholders(put) : put;
     }
     if (Array.isArray(value)) return value.map((item, index) => visit(item, [...path, index], isJson));
@@ -169,7 +171,7 @@ export function substituteTree(tree: unknown, resolved: Resolved, namesAt: Names
   return { value: visit(tree, []), replaced, poisoned };
 }
 
-function checkReferences(text: string, path: readonly PropertyKey[], resolved: Resolved, namesAt: NamesAt): boolean {
+function checkReferences(text: string, path: readonly PropertyKey[], resolved: ResolvedVariables, namesAt: NamesAt): boolean {
   const before = resolved.findings.length;
   const broken = malformedReference(text);
   if (broken !== null) {

@@ -6,11 +6,11 @@ import { unzipSync } from 'fflate';
 import { format, getFormatFromId, getFormatInfo } from 'numfmt';
 import { SaxesParser } from 'saxes';
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
-import { type Grid, trimCell, WIDTH_MAX } from './csv.ts';
+import { COLUMNS_MAX, type Grid, trimCell } from './csv.ts';
 
 /** Maximum uncompressed size of one workbook part, about half a million short rows. Larger tables should be CSV. */
 const PART_BYTES_MAX = 64 * 1024 * 1024;
-const PIECE_BYTES = 65_536;
+const CHUNK_BYTES = 65_536;
 /** Maximum XML nesting depth. A sheet has six levels. */
 const DEPTH_MAX = 100;
 const PARTS = /^xl\/(workbook\.xml|sharedStrings\.xml|styles\.xml|_rels\/workbook\.xml\.rels|worksheets\/[^/]+\.xml)$/;
@@ -58,8 +58,8 @@ function readXml(bytes: Uint8Array | undefined, { open, text, close }: Hooks): v
     close?.(local(name));
   });
   const decoder = new TextDecoder();
-  for (let at = 0; at < bytes.length; at += PIECE_BYTES)
-    parser.write(decoder.decode(bytes.subarray(at, at + PIECE_BYTES), { stream: true }));
+  for (let at = 0; at < bytes.length; at += CHUNK_BYTES)
+    parser.write(decoder.decode(bytes.subarray(at, at + CHUNK_BYTES), { stream: true }));
   parser.close();
 }
 
@@ -91,7 +91,7 @@ function sharedTexts(bytes: Uint8Array | undefined): string[] {
 const LOCAL_DATES: ReadonlySet<number> = new Set([14, 22]);
 
 /** Returns the number format of each cell style, and the styles with locale-dependent dates. */
-function formatsOf(bytes: Uint8Array | undefined): Pick<Book, 'formats' | 'localDates'> {
+function formatsOf(bytes: Uint8Array | undefined): Pick<WorkbookContext, 'formats' | 'localDates'> {
   const own = new Map<number, string>();
   const formats: string[] = [];
   const localDates = new Set<number>();
@@ -198,14 +198,17 @@ function notesOf({ hidden, uncomputed, localDates }: Sheet): Workbook['notes'] {
   ];
 }
 
-interface Book {
+interface WorkbookContext {
   readonly texts: readonly string[];
   readonly formats: readonly string[];
   readonly localDates: ReadonlySet<number>;
   readonly isFrom1904: boolean;
 }
 
-function readSheet(bytes: Uint8Array | undefined, { texts, formats, localDates, isFrom1904 }: Book): Pick<Workbook, 'grid' | 'notes'> {
+function readSheet(
+  bytes: Uint8Array | undefined,
+  { texts, formats, localDates, isFrom1904 }: WorkbookContext,
+): Pick<Workbook, 'grid' | 'notes'> {
   const sheet: Sheet = { rows: [], lines: [], merged: [], hidden: [], uncomputed: [], localDates: [] };
   const { rows, lines } = sheet;
   let row: string[] = [];
@@ -252,7 +255,7 @@ function readSheet(bytes: Uint8Array | undefined, { texts, formats, localDates, 
       if (isFormula && value === '' && cell.t !== 'str') keepLine(sheet.uncomputed);
       if (value !== '' && localDates.has(Number(cell.s ?? 0))) keepLine(sheet.localDates);
       const column = cell.r === undefined ? row.length : columnOf(cell.r);
-      if (column >= WIDTH_MAX) throw new Error(`it has more than ${WIDTH_MAX} columns`);
+      if (column >= COLUMNS_MAX) throw new Error(`it has more than ${COLUMNS_MAX} columns`);
       while (row.length < column) row.push('');
       row[column] = textOfCell();
     },
@@ -317,8 +320,8 @@ export function readWorkbook(bytes: Uint8Array, wanted?: string): Result<Workboo
     const names = seen.map(({ name }) => name);
     const sheet = wanted === undefined ? seen[0] : sheets.find(({ name }) => name === wanted);
     if (sheet === undefined) return problem(`has no sheet ${wanted ?? ''}`.trim(), `its sheets are ${names.join(', ')}`);
-    const book = { texts: sharedTexts(parts['xl/sharedStrings.xml']), ...formatsOf(parts['xl/styles.xml']), isFrom1904 };
-    return ok({ ...readSheet(parts[sheet.part], book), sheet: sheet.name, sheets: names });
+    const context = { texts: sharedTexts(parts['xl/sharedStrings.xml']), ...formatsOf(parts['xl/styles.xml']), isFrom1904 };
+    return ok({ ...readSheet(parts[sheet.part], context), sheet: sheet.name, sheets: names });
   } catch (error) {
     return problem(`cannot be read as a workbook: ${(error as Error).message}`, 'save the sheet as "CSV UTF-8"');
   }

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { circles } from './support/tidy-circles.ts';
+import { importCycles } from './support/tidy-circles.ts';
 import { checkFile, checkLockfile, checkTopLevel, format, longFiles, type SourceFile } from './support/tidy-rules.ts';
 import { importsOf, maskSource } from './support/tidy-source.ts';
 
@@ -44,7 +44,7 @@ describe('the tree', () => {
   it('has circles of imports only where one thing has several faces', () => {
     const isOneThing = (group: readonly string[]): boolean => /^tools\/(sim|target)\//.test(group[0] ?? '');
     const product = paths.filter((path) => /\.tsx?$/.test(path) && !path.startsWith('test/'));
-    expect(circles(product.map(read)).filter((group) => !isOneThing(group))).toEqual([]);
+    expect(importCycles(product.map(read)).filter((group) => !isOneThing(group))).toEqual([]);
   });
 
   it('has nothing at its top level that the design does not provide for', () => {
@@ -198,7 +198,7 @@ it('finds who imports each other, over any number of steps', () => {
     file('b/4.ts', './3.ts'),
     file('c.ts', './c.ts'),
   ];
-  expect(circles(files)).toEqual([['a/1.ts', 'b/2.ts', 'b/3.ts']]);
+  expect(importCycles(files)).toEqual([['a/1.ts', 'b/2.ts', 'b/3.ts']]);
 });
 
 describe('reading a source', () => {

@@ -62,8 +62,8 @@ export function resultLine(name: string, result: BenchResult): string {
   const { figure, unit, baseline, reach, better } = result;
   if (!Number.isFinite(figure)) throw new Error(`${name} measured ${figure} ${unit}`);
   const ratio = baseline === null || baseline === 0 ? null : figure / baseline;
-  const judged = result.reachIs === 'ratio' ? ratio : figure;
-  const isReached = judged !== null && (better === 'higher' ? judged >= reach : judged <= reach);
+  const compared = result.reachIs === 'ratio' ? ratio : figure;
+  const isReached = compared !== null && (better === 'higher' ? compared >= reach : compared <= reach);
   return JSON.stringify({
     bench: name,
     figure: rounded(figure),
@@ -76,7 +76,7 @@ export function resultLine(name: string, result: BenchResult): string {
 }
 
 /** Returns the quantile at `fraction` (0 to 1), by nearest rank without interpolation. */
-export function quantile(values: readonly number[], share: number): number {
+export function quantile(values: readonly number[], fraction: number): number {
   const sorted = [...values].sort((one, other) => one - other);
-  return sorted[Math.min(sorted.length - 1, Math.max(0, Math.ceil(share * sorted.length) - 1))] ?? Number.NaN;
+  return sorted[Math.min(sorted.length - 1, Math.max(0, Math.ceil(fraction * sorted.length) - 1))] ?? Number.NaN;
 }

@@ -24,7 +24,7 @@ const distPath = resolve(options.out);
 /** Each provider gets a separate bundle, so that ordinary nodes do not load its SDK. */
 const cloudBundle = (file: string): string => `clouds/${file.replace(/(\/index)?\.ts$/, '')}.mjs`;
 /** Other rarely used modules are also separate: most runs use no S3 bucket, and only one command serves the target. */
-const late: ReadonlyArray<readonly [source: string, bundle: string]> = [
+const lazyEntries: ReadonlyArray<readonly [source: string, bundle: string]> = [
   ['node/adapters/s3-store.ts', 'adapters/s3-store.mjs'],
   ['tools/target/target.ts', 'target.mjs'],
   ['node/endpoints/webrtc/signalling/livekit/protocol.ts', 'livekit.mjs'],
@@ -35,7 +35,7 @@ const entries: ReadonlyArray<readonly [source: string, bundle: string]> = [
   ['node/commands/parts/watchdog-main.ts', 'watchdog.mjs'],
   ['node/commands/parts/statistics-main.ts', 'statistics.mjs'],
   ['node/commands/parts/mirror-main.ts', 'mirror.mjs'],
-  ...late,
+  ...lazyEntries,
   ...filesOf('clouds').map((file) => [`bootstrap/clouds/${file}`, cloudBundle(file)] as const),
   // Last, because node/quilt-swarm.mjs takes this file to mean that dist/ is complete.
   ['node/main.ts', 'quilt-swarm.mjs'],
@@ -91,12 +91,12 @@ const generatedRegistry: Plugin = {
  * Keeps the lazily imported modules external. Their importers are all in the node's or the worker's bundle, which are
  * in the same folder.
  */
-const lateBundles: Plugin = {
+const lazyBundles: Plugin = {
   name: 'late-bundles',
   setup({ onResolve }) {
     onResolve({ filter: /\.ts$/ }, ({ kind, path, resolveDir }) => {
       const source = kind === 'dynamic-import' ? relative(rootPath, join(resolveDir, path)) : '';
-      const bundle = late.find(([each]) => each === source)?.[1];
+      const bundle = lazyEntries.find(([each]) => each === source)?.[1];
       return bundle === undefined ? undefined : { path: `./${bundle}`, external: true };
     });
   },
@@ -123,14 +123,14 @@ const NOT_FOR_SCOUTS = /^node\/(commands\/((?!scout\.)[\w-]+|parts\/read-scenari
 
 /** The statistics thread gets the scenario already parsed, and only needs the metric sources that read windows. */
 const NOT_FOR_STATISTICS = /^node\/(endpoints|faults|outputs)\//;
-const LEFT_OUT: Readonly<Record<string, RegExp>> = { 'scout.mjs': NOT_FOR_SCOUTS, 'statistics.mjs': NOT_FOR_STATISTICS };
+const EXCLUDED: Readonly<Record<string, RegExp>> = { 'scout.mjs': NOT_FOR_SCOUTS, 'statistics.mjs': NOT_FOR_STATISTICS };
 
-const leavingOut = (bundle: string): Plugin => ({
+const excludePlugin = (bundle: string): Plugin => ({
   name: 'leaving-out',
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /\.ts$/ }, ({ kind, path, resolveDir }) => {
       const source = relative(rootPath, resolve(resolveDir, path));
-      return kind === 'dynamic-import' && LEFT_OUT[bundle]?.test(source) ? { path: source, namespace: 'left-out' } : undefined;
+      return kind === 'dynamic-import' && EXCLUDED[bundle]?.test(source) ? { path: source, namespace: 'left-out' } : undefined;
     });
     onLoad({ filter: /./, namespace: 'left-out' }, ({ path }) => ({ contents: `throw new Error('${path} is not in ${bundle}')` }));
   },
@@ -164,7 +164,7 @@ function copyAddons(): void {
  * Packages that a worker loads on demand, with the files that they need. The node-datachannel addon is distributed like
  * koffi's; without it, data channels are rejected.
  */
-const askedFor: Readonly<Record<string, readonly string[]>> = {
+const onDemandPackages: Readonly<Record<string, readonly string[]>> = {
   'node-datachannel': ['package.json', 'LICENSE', 'dist/cjs/lib/*.cjs'],
   'detect-libc': ['package.json', 'LICENSE', 'lib/*.js'],
   '@node-datachannel': [`${process.platform}-${process.arch}*/*`],
@@ -178,8 +178,8 @@ const askedFor: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-function copyAskedFor(): void {
-  const patterns = Object.entries(askedFor).flatMap(([name, files]) => files.map((file) => `${name}/${file}`));
+function copyOnDemandPackages(): void {
+  const patterns = Object.entries(onDemandPackages).flatMap(([name, files]) => files.map((file) => `${name}/${file}`));
   const packages = join(rootPath, 'node_modules');
   for (const path of globSync(patterns, { cwd: packages })) cpSync(join(packages, path), join(distPath, 'node_modules', path));
 }
@@ -190,7 +190,7 @@ const copySolver = (): void => cpSync(join(rootPath, 'node_modules/highs/build/h
 rmSync(distPath, { recursive: true, force: true });
 mkdirSync(distPath, { recursive: true });
 copyAddons();
-copyAskedFor();
+copyOnDemandPackages();
 copySolver();
 // Booting instances run it before they have Node. The seed looks for it next to its program (bootstrap/bundle-server.ts).
 cpSync(join(rootPath, 'bootstrap', 'spread.py'), join(distPath, 'spread.py'));
@@ -219,7 +219,7 @@ for (const [source, bundle] of entries) {
     target: 'node24',
     banner: { js: banner },
     define: { __dirname: 'bundleDirname', __filename: 'bundleFilename' },
-    plugins: [generatedRegistry, lateBundles, cheaperPackages, ...(bundle in LEFT_OUT ? [leavingOut(bundle)] : [])],
+    plugins: [generatedRegistry, lazyBundles, cheaperPackages, ...(bundle in EXCLUDED ? [excludePlugin(bundle)] : [])],
     // Names are kept for readable stack traces. Removing comments and white space saves 6 MB per node. The line limit
     // exists because Node prints the whole source line of an uncaught error.
     minifyWhitespace: true,

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { EXIT, type ExitName } from '../node/base/errors.ts';
 import { command as completionCommand } from '../node/commands/completion.ts';
-import { verbs } from '../node/commands/parts/verbs.ts';
+import { commandTable } from '../node/commands/parts/verbs.ts';
 
 const INTRODUCTION = `# Command reference
 
@@ -71,11 +71,11 @@ function commandSection(command: Command): string {
 /** Returns the contents of docs/cli.md. */
 export async function renderCliReference(): Promise<string> {
   const commands = [completionCommand()];
-  for (const { load } of Object.values(verbs)) commands.push((await load()).command());
+  for (const { load } of Object.values(commandTable)) commands.push((await load()).command());
   commands.sort((one, other) => (one.name() < other.name() ? -1 : 1));
   const overview = commands.map((command) => {
     const name = command.name();
-    return [`[\`${name}\`](#${name})`, capitalize(verbs[name]?.about ?? command.description())];
+    return [`[\`${name}\`](#${name})`, capitalize(commandTable[name]?.about ?? command.description())];
   });
   const exitRows = (Object.keys(EXIT) as ExitName[]).flatMap((name) => {
     const meaning = EXIT_MEANINGS[name];

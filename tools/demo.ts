@@ -15,7 +15,7 @@ const rootPath = fileURLToPath(new URL('..', import.meta.url));
 const program = join(rootPath, 'node', 'quilt-swarm.mjs');
 const NODES = 4;
 
-const say = (text: string): void => err(`demo: ${text}`);
+const log = (text: string): void => err(`demo: ${text}`);
 
 /** Starts the target on free ports. It exits when its standard input closes, which also covers the death of this process. */
 async function startTarget(): Promise<{ child: ChildProcess; url: string; sip: string }> {
@@ -52,7 +52,7 @@ function processesNaming(text: string): string[] | null {
 
 async function demo(): Promise<number> {
   const target = await startTarget();
-  say(`target ${target.url}; ${NODES} nodes and about 30 s of load; one node is killed after 11 s`);
+  log(`target ${target.url}; ${NODES} nodes and about 30 s of load; one node is killed after 11 s`);
   const variables = ['-e', `target=${target.url}`, '-e', `sip=${target.sip}`];
   const runs = mkdtempSync(join(tmpdir(), 'quilt-demo-'));
   const flags = [...variables, '--nodes', String(NODES), '--run-folder', runs, ...process.argv.slice(2)];
@@ -63,8 +63,8 @@ async function demo(): Promise<number> {
   target.child.stdin?.end();
   await exitCodeOf(target.child);
   const left = processesNaming(runs);
-  for (const line of left ?? []) say(`left behind: ${line}`);
-  if (left?.length === 0) say('no process was left behind');
+  for (const line of left ?? []) log(`left behind: ${line}`);
+  if (left?.length === 0) log('no process was left behind');
   return exitCode === 0 && left?.length ? 1 : exitCode;
 }
 

@@ -47,7 +47,7 @@ const boots: Step = { name: 'boots', command: process.execPath, args: ['tools/la
 const total: Counts = { passed: 0, failed: 0, skipped: 0 };
 
 /** Runs a step alongside Vitest. Its output is printed in one piece at the end, and only on failure. */
-async function take({ name, command, args }: Step): Promise<string> {
+async function runStep({ name, command, args }: Step): Promise<string> {
   let [stdout, all] = ['', ''];
   const status = await new Promise<number | string | null>((resolve) => {
     if (!existsSync(command)) return resolve(`${command} does not exist; run npm ci`);
@@ -69,7 +69,7 @@ async function take({ name, command, args }: Step): Promise<string> {
 /** The Debian image is downloaded only if installing is allowed. */
 async function maybeBoot(): Promise<void> {
   const missing = isInstalling ? missingForBoots() : 'npm run test:boot, or npm test -- --install';
-  if (missing === '') return void (await take(boots));
+  if (missing === '') return void (await runStep(boots));
   total.skipped++;
   out(`skipped: ${boots.name} (${missing})`);
 }
@@ -113,11 +113,11 @@ const run = async (specifications: readonly TestSpecification[]): Promise<void> 
 };
 
 const isWhole = filters.length === 0;
-const parts = isWhole || isInstalling ? take(doctor) : Promise.resolve('');
+const parts = isWhole || isInstalling ? runStep(doctor) : Promise.resolve('');
 const checks = isWhole
-  ? take(types)
-      .then(() => take(pageTypes))
-      .then(() => take(lint))
+  ? runStep(types)
+      .then(() => runStep(pageTypes))
+      .then(() => runStep(lint))
   : undefined;
 // Start the boot tests early: they mostly wait, for minutes, and would otherwise finish last.
 const booted = isWhole ? parts.then(maybeBoot) : undefined;
@@ -127,7 +127,7 @@ await run(of('quick'));
 const findings = await parts;
 await Promise.all([run(of('real')), checks, booted]);
 await run(of('alone'));
-if (isWhole && isCi() && !options.bare) await take(bareStep(reporter.files));
+if (isWhole && isCi() && !options.bare) await runStep(bareStep(reporter.files));
 
 for (const state of ['passed', 'failed', 'skipped'] as const) total[state] += reporter.counts[state];
 // A filter that matches nothing is a failure, so that a renamed file does not silently drop out of a list such as CI's.
@@ -140,7 +140,7 @@ await vitest.close();
 if (options.report !== undefined) writeFileSync(options.report, `${JSON.stringify(reporter.files, null, 2)}\n`);
 for (const line of slowestFiles(reporter.files)) out(line);
 for (const skip of reporter.skips) out(`skipped: ${skip}`);
-const remedy = installLine(findings);
-if (remedy !== undefined) out(remedy);
+const installHint = installLine(findings);
+if (installHint !== undefined) out(installHint);
 process.exitCode = total.failed === 0 ? 0 : 1;
 out(countLine(total));

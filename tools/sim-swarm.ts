@@ -48,7 +48,7 @@ function readArguments(args: string[]): SwarmCase | string {
       faults: values.faults === 'none' ? [] : values.faults.split(',').map((fault) => oneOf('faults', fault, SWARM_FAULTS)),
       pauseMs: whole('pause-ms'),
       syncMs: whole('sync-ms'),
-      tell: print,
+      log: print,
       ...(values.trace ? { write: print } : {}),
     };
   } catch (error) {

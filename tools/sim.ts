@@ -24,7 +24,7 @@ const OPTIONS = {
   trace: { type: 'boolean', default: false },
 } as const;
 
-interface Wanted {
+interface SimOptions {
   readonly seeds: number;
   readonly from: number;
   readonly seconds: number;
@@ -39,7 +39,7 @@ const print = (text: string): void => {
 };
 
 /** Returns the parsed options, or an error message. */
-function readArguments(args: readonly string[]): Wanted | string {
+function readArguments(args: readonly string[]): SimOptions | string {
   try {
     const { values } = parseArgs({ args: [...args], options: OPTIONS });
     const whole = (name: 'seeds' | 'from' | 'seconds' | 'jobs' | 'failures' | 'seed'): number => {
@@ -60,7 +60,7 @@ function readArguments(args: readonly string[]): Wanted | string {
   }
 }
 
-function playOne(seed: number, trace: boolean): number {
+function runOne(seed: number, trace: boolean): number {
   const { manifest, nodes, plan, faults, healMs, isFaultFree } = drawSpec(seed);
   const faultsText = isFaultFree ? 'no faults' : faults.map((fault) => `${fault.kind}@${fault.atMs / 1000}`).join(' ');
   print(
@@ -72,18 +72,18 @@ function playOne(seed: number, trace: boolean): number {
   return outcome.failure === null ? 0 : 1;
 }
 
-async function playMany(wanted: Wanted): Promise<number> {
-  const { from, seeds, seconds, jobs, failures } = wanted;
+async function runMany(options: SimOptions): Promise<number> {
+  const { from, seeds, seconds, jobs, failures } = options;
   const onFailure = (failure: Parameters<typeof describeFailure>[0]): void => print(describeFailure(failure, true));
   const result = await runSeeds({ from, count: seeds, secondsMax: seconds, jobs, failuresMax: failures, onFailure });
   print(describeSummary(result));
   return result.failures.length === 0 ? 0 : 1;
 }
 
-const wanted = readArguments(process.argv.slice(2));
-if (typeof wanted === 'string') {
-  process.stderr.write(`${wanted}\n${USAGE}\n`);
+const options = readArguments(process.argv.slice(2));
+if (typeof options === 'string') {
+  process.stderr.write(`${options}\n${USAGE}\n`);
   process.exitCode = EXIT.badConfiguration;
 } else {
-  process.exitCode = wanted.seed === null ? await playMany(wanted) : playOne(wanted.seed, wanted.trace);
+  process.exitCode = options.seed === null ? await runMany(options) : runOne(options.seed, options.trace);
 }

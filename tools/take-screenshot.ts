@@ -15,8 +15,8 @@ import { startTarget } from './target/target.ts';
 
 const program = fileURLToPath(new URL('../node/quilt-swarm.mjs', import.meta.url));
 const scenario = fileURLToPath(new URL('../scenarios/demo.yaml', import.meta.url));
-const usual = fileURLToPath(new URL('console/scoreboard.png', import.meta.url));
-const DESK = { width: 1280, height: 2400 };
+const defaultPath = fileURLToPath(new URL('console/scoreboard.png', import.meta.url));
+const VIEWPORT = { width: 1280, height: 2400 };
 /** Margin below the first row of charts. */
 const MARGIN_PX = 12;
 /** By this time the charts show the loss of the node and the recovery. */
@@ -35,23 +35,23 @@ async function linkOf(run: ChildProcess): Promise<string> {
 const folder = mkdtempSync(join(tmpdir(), 'quilt-picture-'));
 const target = await startTarget({});
 // Only two meetings, so that a busy machine can keep up with their media.
-const places = ['-e', 'meetings=2', '-e', `target=${target.url}`, '-e', `sip=127.0.0.1:${target.sipPort}`, '--run-folder', folder];
-const run = spawn(process.execPath, [program, 'run', scenario, '-n', '3', '--console', ...places], { stdio: ['ignore', 'ignore', 'pipe'] });
+const flags = ['-e', 'meetings=2', '-e', `target=${target.url}`, '-e', `sip=127.0.0.1:${target.sipPort}`, '--run-folder', folder];
+const run = spawn(process.execPath, [program, 'run', scenario, '-n', '3', '--console', ...flags], { stdio: ['ignore', 'ignore', 'pipe'] });
 const ended = new Promise((resolve) => run.once('close', resolve));
 const browser = await chromium.launch({
   executablePath: findExecutable(chromiumProgram()),
   args: ['--no-sandbox', '--disable-dev-shm-usage'],
 });
 try {
-  const page = await browser.newPage({ viewport: DESK, colorScheme: 'light', reducedMotion: 'reduce' });
+  const page = await browser.newPage({ viewport: VIEWPORT, colorScheme: 'light', reducedMotion: 'reduce' });
   await page.goto(await linkOf(run));
   run.stderr?.resume();
   const clock = (moment: RegExp): Promise<void> => page.getByRole('timer').filter({ hasText: moment }).waitFor({ timeout: 120_000 });
   await clock(TAKEN_AT);
   const chart = await page.locator('.chart').first().boundingBox();
-  const height = chart === null ? DESK.height : Math.round(chart.y + chart.height + MARGIN_PX);
-  await page.screenshot({ path: process.argv[2] ?? usual, clip: { x: 0, y: 0, width: DESK.width, height } });
-  out(`wrote ${process.argv[2] ?? usual}`);
+  const height = chart === null ? VIEWPORT.height : Math.round(chart.y + chart.height + MARGIN_PX);
+  await page.screenshot({ path: process.argv[2] ?? defaultPath, clip: { x: 0, y: 0, width: VIEWPORT.width, height } });
+  out(`wrote ${process.argv[2] ?? defaultPath}`);
 } finally {
   await browser.close();
   run.kill('SIGINT');

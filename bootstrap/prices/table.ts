@@ -10,7 +10,7 @@ import localTable from './local.json' with { type: 'json' };
 import sshTable from './ssh.json' with { type: 'json' };
 
 const usd = z.number().nonnegative().max(100_000);
-export const machinePriceSchema = z.strictObject({
+export const instancePriceSchema = z.strictObject({
   region: z.string().min(1),
   machineType: z.string().min(1),
   vcpus: z.number().positive(),
@@ -50,10 +50,10 @@ const priceTableSchema = z.strictObject({
   /** CPU credit price of burstable types, by family (the part of the name before the size). */
   creditUsdPerVcpuHour: z.record(z.string().min(1), usd).optional(),
   regions: z.array(regionPriceSchema).max(500),
-  machines: z.array(machinePriceSchema).max(20_000),
+  machines: z.array(instancePriceSchema).max(20_000),
 });
 
-export type MachinePrice = z.infer<typeof machinePriceSchema>;
+export type InstancePrice = z.infer<typeof instancePriceSchema>;
 export type RegionPrice = z.infer<typeof regionPriceSchema>;
 export type PriceTable = z.infer<typeof priceTableSchema>;
 
@@ -63,7 +63,7 @@ export const publicPricesSchema = z.strictObject({
   egressUsdPerGB: usd.optional(),
   addressUsdPerHour: usd.optional(),
   diskUsdPerGBMonth: usd.optional(),
-  machines: z.array(machinePriceSchema).max(20_000),
+  machines: z.array(instancePriceSchema).max(20_000),
 });
 export type PublicPrices = z.infer<typeof publicPricesSchema>;
 
@@ -71,16 +71,16 @@ export type PublicPrices = z.infer<typeof publicPricesSchema>;
 export function parsePriceTable(value: unknown): Result<PriceTable> {
   const parsed = priceTableSchema.safeParse(value);
   if (!parsed.success) {
-    const problems = parsed.error.issues.map(({ path, message }) => wrongTable(message, path.join('.')));
+    const problems = parsed.error.issues.map(({ path, message }) => invalidTable(message, path.join('.')));
     return fail(...problems);
   }
   const { provider, regions, machines } = parsed.data;
   const keys = [...regions.map(({ region }) => region), ...machines.map(({ region, machineType }) => `${region} ${machineType}`)];
-  const twice = keys.find((key, index) => keys.indexOf(key) !== index);
-  return twice === undefined ? ok(parsed.data) : fail(wrongTable(`${provider} has two prices for ${twice}`, 'machines'));
+  const duplicate = keys.find((key, index) => keys.indexOf(key) !== index);
+  return duplicate === undefined ? ok(parsed.data) : fail(invalidTable(`${provider} has two prices for ${duplicate}`, 'machines'));
 }
 
-const wrongTable = (message: string, key: string): Problem => ({
+const invalidTable = (message: string, key: string): Problem => ({
   code: 'QUILT_PRICE_TABLE',
   message,
   key,
@@ -88,7 +88,7 @@ const wrongTable = (message: string, key: string): Problem => ({
 });
 
 /** Returns the bundled tables by provider. Throws for an invalid table, which is a programming error. */
-export function knownPrices(): ReadonlyMap<string, PriceTable> {
+export function bundledPriceTables(): ReadonlyMap<string, PriceTable> {
   const tables = [awsTable, gceTable, localTable, sshTable].map((table) => {
     const parsed = parsePriceTable(table);
     if (!parsed.ok) throw new Error(`price table ${table.provider}: ${parsed.problems.map(({ message }) => message).join('; ')}`);
@@ -97,8 +97,8 @@ export function knownPrices(): ReadonlyMap<string, PriceTable> {
   return new Map(tables);
 }
 
-const familyOf = ({ machineType }: MachinePrice): string => machineType.replace(/[.-][^.-]*$/, '');
-const byFamily = (left: MachinePrice, right: MachinePrice): number =>
+const familyOf = ({ machineType }: InstancePrice): string => machineType.replace(/[.-][^.-]*$/, '');
+const byFamily = (left: InstancePrice, right: InstancePrice): number =>
   familyOf(left) === familyOf(right) ? left.vcpus - right.vcpus : familyOf(left) < familyOf(right) ? -1 : 1;
 
 /**
@@ -110,11 +110,11 @@ export function withPublicPrices(table: PriceTable, region: string, found: Publi
   if (before !== undefined && (before.asOf ?? table.asOf) > found.asOf) return table;
   const { asOf, egressUsdPerGB, addressUsdPerHour, diskUsdPerGBMonth = before?.diskUsdPerGBMonth } = found;
   const isWhole = egressUsdPerGB !== undefined && addressUsdPerHour !== undefined;
-  const place: RegionPrice | undefined = isWhole
+  const regionPrice: RegionPrice | undefined = isWhole
     ? { region, asOf, egressUsdPerGB, addressUsdPerHour, ...(diskUsdPerGBMonth === undefined ? {} : { diskUsdPerGBMonth }) }
     : before;
   const tried = new Map(table.machines.filter(({ isNamedOnly }) => !isNamedOnly).map((machine) => [machine.machineType, machine]));
-  const machines = found.machines.map((machine): MachinePrice => {
+  const machines = found.machines.map((machine): InstancePrice => {
     const known = tried.get(machine.machineType);
     if (known === undefined) return { ...machine, region, isNamedOnly: true };
     const { networkGbitS, isShared } = known;
@@ -124,8 +124,8 @@ export function withPublicPrices(table: PriceTable, region: string, found: Publi
     ...table,
     regions:
       before === undefined
-        ? [...table.regions, ...(place === undefined ? [] : [place])]
-        : table.regions.map((each) => (each === before ? (place ?? before) : each)),
+        ? [...table.regions, ...(regionPrice === undefined ? [] : [regionPrice])]
+        : table.regions.map((each) => (each === before ? (regionPrice ?? before) : each)),
     machines: [...table.machines.filter((each) => each.region !== region), ...machines.sort(byFamily)],
   };
 }

@@ -8,19 +8,19 @@ import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { open, readdir, readFile, rename, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
-import { keyComplaint } from '../artifacts/address.ts';
-import { hashFile, localProblem, makeFolders, receiveFile } from '../artifacts/files.ts';
-import { type Pacer, PIECE_BYTES } from '../artifacts/pacer.ts';
+import { validateKey } from '../artifacts/address.ts';
+import { hashFile, localFileProblem, makeFolders, receiveFile } from '../artifacts/files.ts';
+import { PACED_CHUNK_BYTES, type Pacer } from '../artifacts/pacer.ts';
 import {
   type ArtifactInfo,
   type ArtifactStore,
   LIST_PAGE_MAX,
   type ListedArtifact,
   type PutReceipt,
-  refused,
   type StoreProblem,
   type StoreResult,
-  stored,
+  storeFailure,
+  storeOk,
 } from '../artifacts/store.ts';
 
 export interface DirStoreInit {
@@ -37,13 +37,13 @@ export function createDirStore({ path: root, pacer }: DirStoreInit): ArtifactSto
   const pathOf = (key: string): string => join(root, ...key.split('/'));
   const metaOf = (key: string): string => join(root, META_FOLDER, `${key}.json`);
   const guarded = <T>(key: string, signal: AbortSignal, act: () => Promise<StoreResult<T>>): Promise<StoreResult<T>> =>
-    guard(key, root, signal, act);
+    withStoreErrors(key, root, signal, act);
 
   const head = async (key: string): Promise<ArtifactInfo | null> => {
-    const found = await stat(pathOf(key)).catch(absent);
+    const found = await stat(pathOf(key)).catch(nullIfMissing);
     if (found === null || !found.isFile()) return null;
-    const meta = await readFile(metaOf(key), 'utf8').catch(absent);
-    return { key, sizeBytes: found.size, sha256: meta === null ? null : hashIn(meta) };
+    const meta = await readFile(metaOf(key), 'utf8').catch(nullIfMissing);
+    return { key, sizeBytes: found.size, sha256: meta === null ? null : parseMetaHash(meta) };
   };
 
   const putFile: ArtifactStore['putFile'] = (key, path, { signal, sha256 }) =>
@@ -52,79 +52,84 @@ export function createDirStore({ path: root, pacer }: DirStoreInit): ArtifactSto
       const received = await receiveFile(readPaced(path, pacer, signal), pathOf(key), wanted);
       if (!received.ok) return received;
       await writeMeta(metaOf(key), received.value.sha256);
-      return stored({ key, ...received.value, resumedBytes: 0 });
+      return storeOk({ key, ...received.value, resumedBytes: 0 });
     });
 
   const getFile: ArtifactStore['getFile'] = (key, path, signal) =>
     guarded(key, signal, async (): Promise<StoreResult<ArtifactInfo>> => {
       const info = await head(key);
-      if (info === null) return refused('not-found', `${key} is not in ${root}`, 'list the store to see which keys exist');
+      if (info === null) return storeFailure('not-found', `${key} is not in ${root}`, 'list the store to see which keys exist');
       const received = await receiveFile(createReadStream(pathOf(key), { signal }), path, info.sha256);
-      return received.ok ? stored({ key, ...received.value }) : received;
+      return received.ok ? storeOk({ key, ...received.value }) : received;
     });
 
   return {
     address: `dir:${root}`,
     putFile,
     getFile,
-    head: (key, signal) => guarded(key, signal, async () => stored(await head(key))),
+    head: (key, signal) => guarded(key, signal, async () => storeOk(await head(key))),
     list: (prefix, after, signal, limit = LIST_PAGE_MAX) =>
       guarded(PROBE_KEY, signal, async () => {
         const found = (await keysBelow(root)).filter((key) => key.startsWith(prefix) && key > after).sort();
         const page = found.slice(0, Math.min(limit, LIST_PAGE_MAX));
-        const items = (await Promise.all(page.map((key) => sized(key, pathOf(key))))).filter((item) => item !== null);
-        return stored({ items, next: found.length > page.length ? (page.at(-1) ?? null) : null });
+        const items = (await Promise.all(page.map((key) => statArtifact(key, pathOf(key))))).filter((item) => item !== null);
+        return storeOk({ items, next: found.length > page.length ? (page.at(-1) ?? null) : null });
       }),
     delete: (key, signal) =>
       guarded(key, signal, async () => {
         await rm(pathOf(key), { force: true });
         await rm(metaOf(key), { force: true });
-        return stored(null);
+        return storeOk(null);
       }),
     check: (signal) => check(root, signal),
     close() {},
   };
 }
 
-async function guard<T>(key: string, root: string, signal: AbortSignal, act: () => Promise<StoreResult<T>>): Promise<StoreResult<T>> {
-  const complaint = keyComplaint(key);
-  if (complaint !== null) return refused('invalid', complaint, 'choose another key');
+async function withStoreErrors<T>(
+  key: string,
+  root: string,
+  signal: AbortSignal,
+  act: () => Promise<StoreResult<T>>,
+): Promise<StoreResult<T>> {
+  const keyError = validateKey(key);
+  if (keyError !== null) return storeFailure('invalid', keyError, 'choose another key');
   try {
     signal.throwIfAborted();
     return await act();
   } catch (error) {
-    if (signal.aborted) return refused('aborted', `${key}: aborted`, 'try again');
+    if (signal.aborted) return storeFailure('aborted', `${key}: aborted`, 'try again');
     const path = (error as NodeJS.ErrnoException).path ?? root;
-    return { ok: false, problems: [isBelow(path, root) ? folderProblem(error, path) : localProblem(error, path)] };
+    return { ok: false, problems: [isBelow(path, root) ? folderProblem(error, path) : localFileProblem(error, path)] };
   }
 }
 
 const isBelow = (path: string, root: string): boolean => !relative(root, path).startsWith('..');
 
-/** Like `localProblem`, but for the store's folder, where errors are classified as store failures and I/O errors may be transient. */
+/** Like `localFileProblem`, but for the store's folder, where errors are classified as store failures and I/O errors may be transient. */
 function folderProblem(error: unknown, path: string): StoreProblem {
   const { code, message } = error as NodeJS.ErrnoException;
   if (code === 'EACCES' || code === 'EPERM' || code === 'EROFS') {
-    return refused('denied', `${path}: ${message}`, 'give this user write permission, or choose another folder')
+    return storeFailure('denied', `${path}: ${message}`, 'give this user write permission, or choose another folder')
       .problems[0] as StoreProblem;
   }
   if (code === 'ENOTDIR' || code === 'ENOENT') {
-    return refused('bucket-missing', `${path}: ${message}`, 'create or mount the folder, or choose another one')
+    return storeFailure('bucket-missing', `${path}: ${message}`, 'create or mount the folder, or choose another one')
       .problems[0] as StoreProblem;
   }
   if (code === 'EIO' || code === 'ESTALE') {
-    return refused('store-fault', `${path}: ${message}`, 'check the disk, or the server that it is mounted from')
+    return storeFailure('store-fault', `${path}: ${message}`, 'check the disk, or the server that it is mounted from')
       .problems[0] as StoreProblem;
   }
-  return localProblem(error, path);
+  return localFileProblem(error, path);
 }
 
-function absent(error: NodeJS.ErrnoException): null {
+function nullIfMissing(error: NodeJS.ErrnoException): null {
   if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return null;
   throw error;
 }
 
-function hashIn(text: string): string | null {
+function parseMetaHash(text: string): string | null {
   const found = /"sha256":"([0-9a-f]{64})"/.exec(text);
   return found?.[1] ?? null;
 }
@@ -139,25 +144,25 @@ async function writeMeta(path: string, sha256: string): Promise<void> {
 }
 
 async function* readPaced(path: string, pacer: Pacer | undefined, signal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
-  for await (const chunk of createReadStream(path, { highWaterMark: PIECE_BYTES, signal })) {
+  for await (const chunk of createReadStream(path, { highWaterMark: PACED_CHUNK_BYTES, signal })) {
     await pacer?.take(chunk.length, signal);
     signal.throwIfAborted();
     yield chunk;
   }
 }
 
-async function sized(key: string, path: string): Promise<ListedArtifact | null> {
-  const found = await stat(path).catch(absent);
+async function statArtifact(key: string, path: string): Promise<ListedArtifact | null> {
+  const found = await stat(path).catch(nullIfMissing);
   return found === null ? null : { key, sizeBytes: found.size };
 }
 
 /** Lists all keys in one pass. A folder suits small stores; use S3 for millions of objects. */
 async function keysBelow(root: string): Promise<string[]> {
-  const entries = (await readdir(root, { recursive: true, withFileTypes: true }).catch(absent)) ?? [];
+  const entries = (await readdir(root, { recursive: true, withFileTypes: true }).catch(nullIfMissing)) ?? [];
   return entries
     .filter((entry) => entry.isFile())
     .map((entry) => relative(root, join(entry.parentPath, entry.name)).split(sep).join('/'))
-    .filter((key) => keyComplaint(key) === null);
+    .filter((key) => validateKey(key) === null);
 }
 
 async function check(root: string, signal: AbortSignal): Promise<readonly StoreProblem[]> {
@@ -167,7 +172,8 @@ async function check(root: string, signal: AbortSignal): Promise<readonly StoreP
     const { bavail, bsize } = await statfs(root);
     const freeBytes = bavail * bsize;
     if (freeBytes < FREE_BYTES_MIN) {
-      return refused('full', `${root} has ${Math.round(freeBytes / 1e6)} MB left`, 'free some space, or choose another folder').problems;
+      return storeFailure('full', `${root} has ${Math.round(freeBytes / 1e6)} MB left`, 'free some space, or choose another folder')
+        .problems;
     }
     // The name is unique because several nodes may probe concurrently.
     const probe = join(root, `.${PROBE_KEY}-${randomUUID()}`);
@@ -176,9 +182,9 @@ async function check(root: string, signal: AbortSignal): Promise<readonly StoreP
     await rm(probe);
     return read === PROBE_KEY
       ? []
-      : refused('corrupt', `${root}: the data read back differs from the data written`, 'check the disk').problems;
+      : storeFailure('corrupt', `${root}: the data read back differs from the data written`, 'check the disk').problems;
   } catch (error) {
-    if (signal.aborted) return refused('aborted', `${root}: aborted`, 'try again').problems;
+    if (signal.aborted) return storeFailure('aborted', `${root}: aborted`, 'try again').problems;
     return [folderProblem(error, root)];
   }
 }

@@ -4,10 +4,10 @@
 
 import { readFileSync } from 'node:fs';
 
-const LOOK_MS = 1000;
+const POLL_MS = 1000;
 
 /** Compares the process group with the terminal's foreground process group (see proc(5)). */
-function isInFront(): boolean {
+function isForeground(): boolean {
   try {
     const fields = readFileSync('/proc/self/stat', 'utf8')
       .replace(/^.*\) /s, '')
@@ -26,19 +26,19 @@ export function listenToLines(onLine: () => void): () => void {
   const listener = (): void => onLine();
   // A stopped process receives SIGCONT when it resumes, in the background or foreground. A running process is moved to
   // the foreground without any signal, so the state is also polled.
-  const follow = (): void => void (isInFront() ? stdin.resume() : stdin.pause());
+  const syncReading = (): void => void (isForeground() ? stdin.resume() : stdin.pause());
   const ignore = (): void => {};
   stdin.on('data', listener);
   stdin.on('error', ignore);
-  process.on('SIGCONT', follow);
-  const looking = setInterval(follow, LOOK_MS);
-  looking.unref();
-  follow();
+  process.on('SIGCONT', syncReading);
+  const pollTimer = setInterval(syncReading, POLL_MS);
+  pollTimer.unref();
+  syncReading();
   stdin.unref();
   return () => {
     stdin.off('data', listener);
-    process.off('SIGCONT', follow);
-    clearInterval(looking);
+    process.off('SIGCONT', syncReading);
+    clearInterval(pollTimer);
     stdin.pause();
   };
 }

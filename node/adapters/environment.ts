@@ -9,8 +9,8 @@ export function environmentVariable(name: string): string | undefined {
 }
 
 /** Returns the search path for system programs: QUILT_SYSTEM_PATH if set, otherwise `defaultPath`. */
-export function systemPath(usual: string): string {
-  return environmentVariable('QUILT_SYSTEM_PATH') ?? usual;
+export function systemPath(defaultPath: string): string {
+  return environmentVariable('QUILT_SYSTEM_PATH') ?? defaultPath;
 }
 
 /** Returns all QUILT_* variables that are set, sorted by name. They override the scenario and are overridden by flags. */
@@ -29,7 +29,7 @@ export function childEnvironment(additions: Readonly<Record<string, string>> = {
 }
 
 /** Removes a variable. Used after reading a secret, so that child processes do not inherit it. */
-export function forgetVariable(name: string): void {
+export function unsetVariable(name: string): void {
   delete process.env[name];
 }
 
@@ -37,7 +37,7 @@ export function forgetVariable(name: string): void {
  * Removes empty QUILT_* variables. Compose files expand an unset variable to `QUILT_NODES=`, which the flag parser
  * would treat as a value.
  */
-export function forgetEmptyVariables(): void {
+export function unsetEmptyVariables(): void {
   for (const name of Object.keys(process.env)) if (name.startsWith('QUILT_') && process.env[name] === '') delete process.env[name];
 }
 
@@ -48,6 +48,6 @@ export function isCi(): boolean {
 }
 
 /** Implements the NO_COLOR convention (no-color.org): any non-empty value disables color. */
-export function isColorForbidden(): boolean {
+export function isColorDisabled(): boolean {
   return environmentVariable('NO_COLOR') !== undefined;
 }

@@ -4,15 +4,15 @@
 import { connect } from 'node:net';
 
 /** Resolves after at most `timeoutMs`. */
-export function isRefused(host: string, port: number, timeoutMs = 2000): Promise<boolean> {
+export function isConnectionRefused(host: string, port: number, timeoutMs = 2000): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host, port, timeout: timeoutMs });
-    const answer = (refused: boolean): void => {
+    const finish = (refused: boolean): void => {
       socket.destroy();
       resolve(refused);
     };
-    socket.once('connect', () => answer(false));
-    socket.once('timeout', () => answer(false));
-    socket.once('error', (error: NodeJS.ErrnoException) => answer(error.code === 'ECONNREFUSED'));
+    socket.once('connect', () => finish(false));
+    socket.once('timeout', () => finish(false));
+    socket.once('error', (error: NodeJS.ErrnoException) => finish(error.code === 'ECONNREFUSED'));
   });
 }

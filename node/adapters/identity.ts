@@ -88,14 +88,14 @@ export function loadIdentity(path: string): Result<Identity> {
  * existing key is never overwritten.
  */
 export function saveIdentity(path: string, identity: Identity): Result<null> {
-  const beside = `${path}.${randomBytes(6).toString('hex')}`;
+  const tempPath = `${path}.${randomBytes(6).toString('hex')}`;
   let hasFolder = false;
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
     hasFolder = true;
     const pem = privateKeyObject(identity.seed).export({ format: 'pem', type: 'pkcs8' });
-    writeFileSync(beside, pem, { mode: 0o600, flag: 'wx', flush: true });
-    linkSync(beside, path);
+    writeFileSync(tempPath, pem, { mode: 0o600, flag: 'wx', flush: true });
+    linkSync(tempPath, path);
     return ok(null);
   } catch (error) {
     return fail({
@@ -104,7 +104,7 @@ export function saveIdentity(path: string, identity: Identity): Result<null> {
       hint: 'the folder must be writable and have free space; an existing key is never overwritten',
     });
   } finally {
-    if (hasFolder) rmSync(beside, { force: true });
+    if (hasFolder) rmSync(tempPath, { force: true });
   }
 }
 

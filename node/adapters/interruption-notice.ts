@@ -3,23 +3,23 @@
 // thirty seconds before. An unresponsive service counts as no notice, and failure detection handles the instance if it
 // dies. Sources: EC2 user guide, "Spot Instance interruption notices"; Compute Engine, "Handle VM preemption".
 
-export const NOTICE_VENDORS = ['aws', 'gce'] as const;
-export type NoticeVendor = (typeof NOTICE_VENDORS)[number];
+export const NOTICE_PROVIDERS = ['aws', 'gce'] as const;
+export type NoticeProvider = (typeof NOTICE_PROVIDERS)[number];
 
-export interface Notice {
+export interface InterruptionNotice {
   readonly reason: string;
   /** Minimum time until the interruption, according to the provider. */
-  readonly leftMs: number;
+  readonly remainingMs: number;
 }
 
 export interface NoticeWatchInit {
-  readonly vendor: NoticeVendor;
+  readonly provider: NoticeProvider;
   readonly environment: (name: string) => string | undefined;
   readonly wallNowMs: () => number;
   /** Calls `callback` once after about `ms`. Returns a function that cancels the timer. */
   readonly after: (ms: number, callback: () => void) => () => void;
   /** Called at most once. */
-  readonly onNotice: (notice: Notice) => void;
+  readonly onNotice: (notice: InterruptionNotice) => void;
 }
 
 const POLL_MS = 2_000;
@@ -31,55 +31,55 @@ const TOKEN_S = 21_600;
 const call = (url: string, init: RequestInit): Promise<Response> =>
   fetch(url, { ...init, redirect: 'error', signal: AbortSignal.timeout(CALL_MS_MAX) });
 
-type Ask = () => Promise<Notice | null>;
+type NoticePoller = () => Promise<InterruptionNotice | null>;
 
 /** AWS_EC2_METADATA_SERVICE_ENDPOINT is the override that the AWS tools honor. */
-function askAws({ environment, wallNowMs }: NoticeWatchInit): Ask {
+function awsPoller({ environment, wallNowMs }: NoticeWatchInit): NoticePoller {
   const origin = environment('AWS_EC2_METADATA_SERVICE_ENDPOINT') ?? 'http://169.254.169.254';
   let token: string | null = null;
   return async () => {
     if (token === null) {
       const headers = { 'x-aws-ec2-metadata-token-ttl-seconds': String(TOKEN_S) };
-      const given = await call(`${origin}/latest/api/token`, { method: 'PUT', headers });
-      if (!given.ok) return null;
-      token = await given.text();
+      const tokenResponse = await call(`${origin}/latest/api/token`, { method: 'PUT', headers });
+      if (!tokenResponse.ok) return null;
+      token = await tokenResponse.text();
     }
-    const answer = await call(`${origin}/latest/meta-data/spot/instance-action`, { headers: { 'x-aws-ec2-metadata-token': token } });
-    if (answer.status === 401) token = null;
-    if (!answer.ok) return null;
-    const { action = 'terminate', time = '' } = (await answer.json()) as { action?: string; time?: string };
+    const response = await call(`${origin}/latest/meta-data/spot/instance-action`, { headers: { 'x-aws-ec2-metadata-token': token } });
+    if (response.status === 401) token = null;
+    if (!response.ok) return null;
+    const { action = 'terminate', time = '' } = (await response.json()) as { action?: string; time?: string };
     const atMs = Date.parse(time);
-    const leftMs = Number.isNaN(atMs) ? AWS_NOTICE_MS : Math.max(0, atMs - wallNowMs());
-    return { reason: `AWS is reclaiming this spot instance (${action})`, leftMs };
+    const remainingMs = Number.isNaN(atMs) ? AWS_NOTICE_MS : Math.max(0, atMs - wallNowMs());
+    return { reason: `AWS is reclaiming this spot instance (${action})`, remainingMs };
   };
 }
 
 /** GCE_METADATA_HOST is the override that the Google Cloud tools honor. */
-function askGce({ environment }: NoticeWatchInit): Ask {
+function gcePoller({ environment }: NoticeWatchInit): NoticePoller {
   const host = environment('GCE_METADATA_HOST') ?? 'metadata.google.internal';
   return async () => {
-    const answer = await call(`http://${host}/computeMetadata/v1/instance/preempted`, { headers: { 'metadata-flavor': 'Google' } });
-    if (!answer.ok || (await answer.text()).trim() !== 'TRUE') return null;
-    return { reason: 'Google is reclaiming this spot instance', leftMs: GCE_NOTICE_MS };
+    const response = await call(`http://${host}/computeMetadata/v1/instance/preempted`, { headers: { 'metadata-flavor': 'Google' } });
+    if (!response.ok || (await response.text()).trim() !== 'TRUE') return null;
+    return { reason: 'Google is reclaiming this spot instance', remainingMs: GCE_NOTICE_MS };
   };
 }
 
 /** Polls every two seconds until a notice arrives. Returns a function that stops polling. */
-export function watchNotices(init: NoticeWatchInit): () => void {
-  const ask = { aws: askAws, gce: askGce }[init.vendor](init);
+export function watchInterruptionNotices(init: NoticeWatchInit): () => void {
+  const fetchNotice = { aws: awsPoller, gce: gcePoller }[init.provider](init);
   let isStopped = false;
   let cancel = (): void => {};
-  const look = (): void => {
-    ask()
+  const poll = (): void => {
+    fetchNotice()
       // A missing or slow metadata service counts as no notice.
       .catch(() => null)
       .then((notice) => {
         if (isStopped) return;
         if (notice !== null) return init.onNotice(notice);
-        cancel = init.after(POLL_MS, look);
+        cancel = init.after(POLL_MS, poll);
       });
   };
-  look();
+  poll();
   return () => {
     isStopped = true;
     cancel();

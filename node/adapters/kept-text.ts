@@ -4,13 +4,13 @@
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-export interface KeptText {
+export interface PersistedText {
   load(): string | null;
   save(text: string): void;
 }
 
 /** `onProblem` is called once, with the reason for the first failed write. */
-export function keptText(path: string, onProblem: (message: string) => void): KeptText {
+export function createPersistedText(path: string, onProblem: (message: string) => void): PersistedText {
   let hasFailed = false;
   return {
     load() {

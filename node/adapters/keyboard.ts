@@ -5,7 +5,7 @@
 import { createInterface } from 'node:readline/promises';
 
 /** Prompts for one line. Returns null at end of input or without a terminal. */
-export async function askLine(question: string): Promise<string | null> {
+export async function promptLine(question: string): Promise<string | null> {
   if (process.stdin.isTTY !== true || process.stderr.isTTY !== true) return null;
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   const closed = new Promise<null>((resolve) => terminal.once('close', () => resolve(null)));

@@ -17,15 +17,15 @@ import {
   parsePeer,
   versionProblem,
 } from './mesh/dial.ts';
-import { createDirect, type Direct } from './mesh/direct.ts';
+import { createDirectChannel, type DirectChannel } from './mesh/direct.ts';
 import { reopenGossip, wireGossip } from './mesh/gossip.ts';
-import { createHost, type Host } from './mesh/host.ts';
+import { createHost, type Libp2pHost } from './mesh/host.ts';
 import { createInboundStreams, type InboundStreams } from './mesh/inbound.ts';
 import { DEFAULT_MESH_LIMITS, newCounters } from './mesh/limits.ts';
-import { Recovery } from './mesh/recovery.ts';
+import { ConnectionRecovery } from './mesh/recovery.ts';
 import { createRelays, type Relays } from './mesh/relays.ts';
-import { askOnStream } from './mesh/request.ts';
-import { createSeedKeeper } from './mesh/seeds.ts';
+import { requestOnStream } from './mesh/request.ts';
+import { createSeedConnector } from './mesh/seeds.ts';
 import {
   GOSSIP_TOPICS,
   type GossipTopic,
@@ -35,23 +35,23 @@ import {
   type MeshLimits,
   REQUEST_PROTOCOLS,
 } from './mesh/types.ts';
-import { createWatch, type Watch } from './mesh/watch.ts';
+import { type ConnectionMonitor, createConnectionMonitor } from './mesh/watch.ts';
 
 export type { GossipTopic, Mesh, MeshCounters, MeshHandlers, MeshInit, MeshLimits, RequestProtocol } from './mesh/types.ts';
 
 /** State shared by the components of the mesh. */
-interface Parts {
+interface MeshContext {
   readonly init: MeshInit;
   readonly limits: MeshLimits;
   readonly counters: MeshCounters;
-  readonly host: Host;
-  readonly watch: Watch;
+  readonly host: Libp2pHost;
+  readonly watch: ConnectionMonitor;
   readonly inbound: InboundStreams;
-  readonly book: AddressBook;
+  readonly addressBook: AddressBook;
   /** Peers registered through `learn`. */
   readonly members: Set<NodeId>;
-  readonly dialling: Map<NodeId, Promise<Result<null>>>;
-  readonly recovery: Recovery;
+  readonly pendingDials: Map<NodeId, Promise<Result<null>>>;
+  readonly recovery: ConnectionRecovery;
   readonly relays: Relays;
   /** Connected peers with a matching wire version, and the problem from the most recent mismatch. */
   readonly identified: { readonly peers: Set<NodeId>; problem: Problem | null };
@@ -59,11 +59,11 @@ interface Parts {
 
 /** Problems: QUILT_ADDRESS, QUILT_PORT_IN_USE, QUILT_LISTEN_FAILED. An invalid key in `init` is a programming error and throws. */
 export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
-  const wrong = addressProblem(init.listen) ?? announceProblem(init.announce ?? []);
-  if (wrong !== null) return fail(wrong);
+  const addressError = addressProblem(init.listen) ?? announceProblem(init.announce ?? []);
+  if (addressError !== null) return fail(addressError);
   const limits: MeshLimits = { ...DEFAULT_MESH_LIMITS, ...init.limits };
   const counters = newCounters();
-  const watch = createWatch(limits, counters);
+  const watch = createConnectionMonitor(limits, counters);
   const members = new Set<NodeId>();
   const host = await createHost(
     init,
@@ -73,22 +73,35 @@ export async function createMesh(init: MeshInit): Promise<Result<Mesh>> {
     (peer) => members.has(peer),
   );
   const inbound = createInboundStreams(limits, counters, init.handlers);
-  const book = createAddressBook(limits.bookPeersMax);
-  const recovery = new Recovery(host, limits, counters);
+  const addressBook = createAddressBook(limits.addressBookPeersMax);
+  const recovery = new ConnectionRecovery(host, limits, counters);
   const identified = { peers: new Set<NodeId>(), problem: null };
-  const relays = createRelays(host, (peer, addresses) => void dialAddresses(parts, peer, dialableAddresses(addresses)));
-  const parts: Parts = { init, limits, counters, host, watch, inbound, book, members, dialling: new Map(), recovery, relays, identified };
+  const relays = createRelays(host, (peer, addresses) => void dialAddresses(context, peer, dialableAddresses(addresses)));
+  const context: MeshContext = {
+    init,
+    limits,
+    counters,
+    host,
+    watch,
+    inbound,
+    addressBook,
+    members,
+    pendingDials: new Map(),
+    recovery,
+    relays,
+    identified,
+  };
   const outage = (peer: NodeId): Promise<void> | undefined => recovery.outage(peer);
-  const direct = createDirect({ limits, counters, outage, open: (peer) => openDirect(parts, peer, 'direct') });
-  const delivery = createDirect({ limits, counters, outage, open: (peer) => openDirect(parts, peer, 'delivery') });
-  await handleProtocols(parts);
-  hearPeers(parts, [direct, delivery]);
+  const direct = createDirectChannel({ limits, counters, outage, open: (peer) => openDirect(context, peer, 'direct') });
+  const delivery = createDirectChannel({ limits, counters, outage, open: (peer) => openDirect(context, peer, 'delivery') });
+  await handleProtocols(context);
+  listenForPeerEvents(context, [direct, delivery]);
   try {
     await host.start();
   } catch (error) {
     return fail(listenProblem(error, init.listen));
   }
-  return ok(assemble(parts, direct, delivery));
+  return ok(assemble(context, direct, delivery));
 }
 
 function topicName(swarmId: string, topic: GossipTopic): string {
@@ -100,7 +113,7 @@ function protocolName(swarmId: string, name: string): string {
   return `/quilt/${WIRE_VERSION}/${swarmId}/${name}`;
 }
 
-async function handleProtocols({ init, limits, host, inbound }: Parts): Promise<void> {
+async function handleProtocols({ init, limits, host, inbound }: MeshContext): Promise<void> {
   // Allow two direct streams per connection: a reconnecting sender may open the new stream before the old one's close
   // arrives.
   const longLived = { maxInboundStreams: 2, maxOutboundStreams: 2, runOnLimitedConnection: true };
@@ -116,7 +129,7 @@ async function handleProtocols({ init, limits, host, inbound }: Parts): Promise<
   }
 }
 
-function hearGossip({ init, limits, counters, host }: Parts): () => void {
+function subscribeGossip({ init, limits, counters, host }: MeshContext): () => void {
   const topics = new Map(GOSSIP_TOPICS.map((topic) => [topicName(init.swarmId, topic), topic]));
   return wireGossip(host.services.gossip, [...topics.keys()], limits, counters, (from, name, bytes) => {
     const topic = topics.get(name);
@@ -124,29 +137,29 @@ function hearGossip({ init, limits, counters, host }: Parts): () => void {
   });
 }
 
-function assemble(parts: Parts, direct: Direct, delivery: Direct): Mesh {
-  const { init, limits, counters, host, watch, inbound, book, recovery, identified } = parts;
+function assemble(context: MeshContext, direct: DirectChannel, delivery: DirectChannel): Mesh {
+  const { init, limits, counters, host, watch, inbound, addressBook, recovery, identified } = context;
   const self = host.peerId.toString();
-  const sweepGossip = hearGossip(parts);
-  const seeds = createSeedKeeper({
+  const sweepGossip = subscribeGossip(context);
+  const seeds = createSeedConnector({
     self,
     seeds: init.seeds,
-    isConnected: (peer) => openConnection(parts, peer) !== undefined,
-    dial: (peer, addresses) => dial(parts, peer, addresses),
+    isConnected: (peer) => openConnection(context, peer) !== undefined,
+    dial: (peer, addresses) => dial(context, peer, addresses),
   });
-  void seeds.keep();
+  void seeds.ensureConnected();
   const sweeper = setInterval(() => {
     inbound.sweep();
     sweepGossip();
     watch.sweep(host.getConnections(), (connection) => reopenGossip(host.services.gossip, connection));
-    void seeds.keep();
+    void seeds.ensureConnected();
   }, limits.sweepMs);
   sweeper.unref();
 
   return {
     self,
     addresses: () => dialableAddresses(host.getMultiaddrs().map(String)),
-    dial: (peer, addresses) => dial(parts, peer, addresses),
+    dial: (peer, addresses) => dial(context, peer, addresses),
     async publish(topic, bytes) {
       if (bytes.byteLength > limits.gossipBytesMax) {
         counters.refusedOwn += 1;
@@ -164,7 +177,7 @@ function assemble(parts: Parts, direct: Direct, delivery: Direct): Mesh {
       return true;
     },
     send(peer, bytes) {
-      recovery.expectAnswer(peer);
+      recovery.expectResponse(peer);
       return direct.send(peer, bytes);
     },
     sendDelivery: (peer, bytes) => delivery.send(peer, bytes),
@@ -174,13 +187,13 @@ function assemble(parts: Parts, direct: Direct, delivery: Direct): Mesh {
         counters.refusedOwn += 1;
         return fail(REQUEST_TOO_LARGE);
       }
-      const opened = await openStream(parts, peer, protocol);
-      return opened.stream === null ? fail(opened.problem) : askOnStream(opened.stream, bytes, limits);
+      const opened = await openStream(context, peer, protocol);
+      return opened.stream === null ? fail(opened.problem) : requestOnStream(opened.stream, bytes, limits);
     },
     learn(peer, addresses, isRelay = false) {
-      if (isRelay) parts.relays.add(peer);
-      book.learn(peer, addresses);
-      if (addresses.length > 0 && parts.members.size < limits.bookPeersMax) parts.members.add(peer);
+      if (isRelay) context.relays.add(peer);
+      addressBook.learn(peer, addresses);
+      if (addresses.length > 0 && context.members.size < limits.addressBookPeersMax) context.members.add(peer);
     },
     peers: () => host.getPeers().map(String),
     async disconnect(peer) {
@@ -202,7 +215,7 @@ function assemble(parts: Parts, direct: Direct, delivery: Direct): Mesh {
   };
 }
 
-function hearPeers({ init, host, book, counters, identified }: Parts, channels: readonly Direct[]): void {
+function listenForPeerEvents({ init, host, addressBook, counters, identified }: MeshContext, channels: readonly DirectChannel[]): void {
   // An inbound peer reports its addresses through identify. They are used to dial it until its hello entry arrives.
   host.addEventListener('peer:identify', (event) => {
     const peer = event.detail.peerId.toString();
@@ -213,7 +226,7 @@ function hearPeers({ init, host, book, counters, identified }: Parts, channels: 
       return event.detail.connection.abort(new Error(problem.message));
     }
     if (event.detail.connection.status === 'open') identified.peers.add(peer);
-    if (book.lookUp(peer).length === 0) book.learn(peer, dialableAddresses(event.detail.listenAddrs.map(String)));
+    if (addressBook.lookUp(peer).length === 0) addressBook.learn(peer, dialableAddresses(event.detail.listenAddrs.map(String)));
   });
   host.addEventListener('peer:connect', (event) => init.handlers.peerUp(event.detail.toString()));
   host.addEventListener('peer:disconnect', (event) => {
@@ -225,24 +238,28 @@ function hearPeers({ init, host, book, counters, identified }: Parts, channels: 
 }
 
 /** Concurrent dials of one peer share a single attempt, because the core repeats its dial requests every round. */
-function dial(parts: Parts, peer: NodeId, addresses: readonly string[]): Promise<Result<null>> {
-  parts.book.learn(peer, addresses);
-  const dialling = parts.dialling.get(peer);
+function dial(context: MeshContext, peer: NodeId, addresses: readonly string[]): Promise<Result<null>> {
+  context.addressBook.learn(peer, addresses);
+  const dialling = context.pendingDials.get(peer);
   if (dialling !== undefined) return dialling;
-  const dialled = dialPeer(parts, peer).finally(() => parts.dialling.delete(peer));
-  parts.dialling.set(peer, dialled);
+  const dialled = dialPeer(context, peer).finally(() => context.pendingDials.delete(peer));
+  context.pendingDials.set(peer, dialled);
   return dialled;
 }
 
-async function dialPeer(parts: Parts, peer: NodeId): Promise<Result<null>> {
-  const { host, book, relays } = parts;
+async function dialPeer(context: MeshContext, peer: NodeId): Promise<Result<null>> {
+  const { host, addressBook, relays } = context;
   const id = parsePeer(peer);
   if (id === null || id.equals(host.peerId)) return fail(NO_ADDRESS);
   if (host.getConnections(id).length > 0) return ok(null);
-  return dialAddresses(parts, peer, relays.routesTo(book.lookUp(peer)));
+  return dialAddresses(context, peer, relays.routesTo(addressBook.lookUp(peer)));
 }
 
-async function dialAddresses({ limits, counters, host, watch }: Parts, peer: NodeId, addresses: readonly string[]): Promise<Result<null>> {
+async function dialAddresses(
+  { limits, counters, host, watch }: MeshContext,
+  peer: NodeId,
+  addresses: readonly string[],
+): Promise<Result<null>> {
   const targets = parseAddresses(peer, addresses);
   if (targets.length === 0) return fail(NO_ADDRESS);
   counters.dials += 1;
@@ -257,13 +274,13 @@ async function dialAddresses({ limits, counters, host, watch }: Parts, peer: Nod
   }
 }
 
-type Opened = { readonly stream: Stream; readonly problem?: undefined } | { readonly stream: null; readonly problem: Problem };
+type OpenStreamResult = { readonly stream: Stream; readonly problem?: undefined } | { readonly stream: null; readonly problem: Problem };
 
-async function openStream(parts: Parts, peer: NodeId, name: string): Promise<Opened> {
-  const { init, limits, host } = parts;
-  const dialled = await dial(parts, peer, []);
+async function openStream(context: MeshContext, peer: NodeId, name: string): Promise<OpenStreamResult> {
+  const { init, limits, host } = context;
+  const dialled = await dial(context, peer, []);
   if (!dialled.ok) return { stream: null, problem: dialled.problems[0] ?? NO_ADDRESS };
-  const connection = openConnection(parts, peer);
+  const connection = openConnection(context, peer);
   if (connection === undefined || host.status !== 'started') return { stream: null, problem: NO_STREAM };
   try {
     const options = { signal: AbortSignal.timeout(limits.dialMsMax), runOnLimitedConnection: true };
@@ -273,12 +290,12 @@ async function openStream(parts: Parts, peer: NodeId, name: string): Promise<Ope
   }
 }
 
-async function openDirect(parts: Parts, peer: NodeId, name: 'direct' | 'delivery'): Promise<Stream | null> {
-  return (await openStream(parts, peer, name)).stream;
+async function openDirect(context: MeshContext, peer: NodeId, name: 'direct' | 'delivery'): Promise<Stream | null> {
+  return (await openStream(context, peer, name)).stream;
 }
 
 /** Returns the preferred connection: direct before relayed, then oldest first, so that both ends tend to use the same one. */
-function openConnection({ host }: Parts, peer: NodeId): Connection | undefined {
+function openConnection({ host }: MeshContext, peer: NodeId): Connection | undefined {
   const id = parsePeer(peer);
   const open = id === null ? [] : host.getConnections(id).filter((connection) => connection.status === 'open');
   return open.find((connection) => connection.direct) ?? open[0];

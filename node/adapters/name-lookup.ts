@@ -10,23 +10,23 @@ export async function unresolvedHosts(hosts: readonly string[], timeoutMs = 3000
   const unresolved = new Map<string, string>();
   await Promise.all(
     names.map(async (name) => {
-      const reason = await reasonFor(name, timeoutMs);
+      const reason = await lookupFailure(name, timeoutMs);
       if (reason !== null) unresolved.set(name, reason);
     }),
   );
   return unresolved;
 }
 
-async function reasonFor(name: string, timeoutMs: number): Promise<string | null> {
+async function lookupFailure(name: string, timeoutMs: number): Promise<string | null> {
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<string>((resolve) => {
+  const timedOut = new Promise<string>((resolve) => {
     timer = setTimeout(() => resolve(`no response within ${timeoutMs / 1000} s`), timeoutMs);
   });
-  const asked = lookup(name).then(
+  const lookedUp = lookup(name).then(
     () => null,
     (error: NodeJS.ErrnoException) => reasons[error.code ?? ''] ?? error.code ?? error.message,
   );
-  const reason = await Promise.race([asked, late]);
+  const reason = await Promise.race([lookedUp, timedOut]);
   clearTimeout(timer);
   return reason;
 }

@@ -13,11 +13,11 @@ export function readSentBytes(): number {
   } catch {
     return 0;
   }
-  return sentBytesIn(text);
+  return parseSentBytes(text);
 }
 
 /** Parses /proc/net/dev: two header lines, then `name: received... sent...` with eight columns per direction. */
-export function sentBytesIn(text: string): number {
+export function parseSentBytes(text: string): number {
   let bytes = 0;
   for (const line of text.split('\n').slice(2)) {
     const [name, counts] = line.split(':');

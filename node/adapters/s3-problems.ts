@@ -3,10 +3,10 @@
 // response that is not S3 XML indicates a wrong endpoint rather than a broken store: this is the most common
 // misconfiguration, and the SDK reports it as a syntax error.
 
-import { refused, type StoreCause, type StoreProblem } from '../artifacts/store.ts';
+import { type StoreCause, type StoreProblem, storeFailure } from '../artifacts/store.ts';
 
 /** The inspected fields of an SDK exception. All are optional, because any value can be thrown. */
-interface Thrown {
+interface SdkError {
   readonly name?: string;
   readonly message?: string;
   readonly code?: string;
@@ -15,10 +15,10 @@ interface Thrown {
   readonly $metadata?: { readonly httpStatusCode?: number };
 }
 
-export interface ProblemPlace {
+export interface S3ProblemContext {
   readonly bucket: string;
   /** The operation and its object, for the message. */
-  readonly what: string;
+  readonly operation: string;
   /** The endpoint configured by the operator, or null for the AWS default. */
   readonly endpoint: string | null;
 }
@@ -63,8 +63,8 @@ const CAUSE_BY_NAME: Readonly<Record<string, StoreCause>> = {
 const UNREACHABLE_CODES =
   /^(ECONNREFUSED|ECONNRESET|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|EPIPE|EPROTO|ERR_TLS\w*|ERR_SSL\w*|CERT_\w+|DEPTH_ZERO\w*|UNABLE_TO\w+|SELF_SIGNED\w*)$/;
 
-export function causeOf(error: unknown): StoreCause {
-  const { name = '', message = '', Code = '', code, cause, $metadata } = error as Thrown;
+export function s3CauseOf(error: unknown): StoreCause {
+  const { name = '', message = '', Code = '', code, cause, $metadata } = error as SdkError;
   const system = code ?? cause?.code ?? '';
   // Checked before the name, because the SDK reports a reset connection as a TimeoutError.
   if (UNREACHABLE_CODES.test(system)) return 'unreachable';
@@ -93,18 +93,18 @@ function causeOfStatus(status: number | undefined, name: string): StoreCause {
 
 /** Returns whether the error invalidates the saved upload state, so that the upload must restart. */
 export function isUploadLost(error: unknown): boolean {
-  const { name = '', Code = '' } = error as Thrown;
+  const { name = '', Code = '' } = error as SdkError;
   return [name, Code].some((each) => ['NoSuchUpload', 'InvalidPart', 'InvalidPartOrder', 'EntityTooSmall'].includes(each));
 }
 
-export function problemOf(error: unknown, place: ProblemPlace): StoreProblem {
-  const cause = causeOf(error);
-  const { name = 'Error', message = String(error) } = error as Thrown;
-  const sentence = `s3://${place.bucket}: ${place.what}: ${name}: ${(message.split('\n')[0] ?? '').slice(0, 300)}`;
-  return refused(cause, sentence, hintFor(cause, place)).problems[0] as StoreProblem;
+export function s3ProblemOf(error: unknown, context: S3ProblemContext): StoreProblem {
+  const cause = s3CauseOf(error);
+  const { name = 'Error', message = String(error) } = error as SdkError;
+  const sentence = `s3://${context.bucket}: ${context.operation}: ${name}: ${(message.split('\n')[0] ?? '').slice(0, 300)}`;
+  return storeFailure(cause, sentence, s3HintFor(cause, context)).problems[0] as StoreProblem;
 }
 
-export function hintFor(cause: StoreCause, { bucket, endpoint }: ProblemPlace): string {
+export function s3HintFor(cause: StoreCause, { bucket, endpoint }: S3ProblemContext): string {
   const where = endpoint === null ? 'the default AWS endpoint (AWS_ENDPOINT_URL_S3 is not set)' : `AWS_ENDPOINT_URL_S3=${endpoint}`;
   switch (cause) {
     case 'bucket-missing':

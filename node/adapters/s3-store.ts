@@ -14,23 +14,23 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { DeleteObjectCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, S3Client } from '@aws-sdk/client-s3';
-import { keyComplaint } from '../artifacts/address.ts';
-import { type HashedFile, hashFile, localProblem, receiveFile } from '../artifacts/files.ts';
-import { type Pacer, paced } from '../artifacts/pacer.ts';
-import { partBytesFor, type UploadOrder } from '../artifacts/resume.ts';
+import { validateKey } from '../artifacts/address.ts';
+import { type HashedFile, hashFile, localFileProblem, receiveFile } from '../artifacts/files.ts';
+import { type Pacer, pacedChunks } from '../artifacts/pacer.ts';
+import { partBytesFor, type UploadRequest } from '../artifacts/resume.ts';
 import {
   type ArtifactInfo,
   type ArtifactPage,
   type ArtifactStore,
   LIST_PAGE_MAX,
   type PutReceipt,
-  refused,
   type StoreProblem,
   type StoreResult,
-  stored,
+  storeFailure,
+  storeOk,
 } from '../artifacts/store.ts';
-import { hintFor, type ProblemPlace, problemOf } from './s3-problems.ts';
-import { HASH_METADATA, stateOf, uploadFile } from './s3-upload.ts';
+import { type S3ProblemContext, s3HintFor, s3ProblemOf } from './s3-problems.ts';
+import { HASH_METADATA, uploadFile, uploadStatePath } from './s3-upload.ts';
 
 export interface S3StoreInit {
   readonly bucket: string;
@@ -44,7 +44,7 @@ export interface S3StoreInit {
   readonly pacer?: Pacer;
   readonly partBytes?: number;
   /** Parts in flight for each file. Each is held in memory. */
-  readonly partsAtOnce?: number;
+  readonly concurrentParts?: number;
   /** Maximum number of attempts per request. */
   readonly attemptsMax?: number;
   /** A connection that is idle for this long is considered dead. */
@@ -58,7 +58,7 @@ export interface S3StoreInit {
  * rate is limited during a run anyway.
  */
 const PART_BYTES = 5 * 1024 * 1024;
-const PARTS_AT_ONCE = 1;
+const CONCURRENT_PARTS = 1;
 const ATTEMPTS_MAX = 3;
 const CONNECT_MS_MAX = 10_000;
 const IDLE_MS_MAX = 30_000;
@@ -72,26 +72,26 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
   const endpoint = environment('AWS_ENDPOINT_URL_S3') ?? environment('AWS_ENDPOINT_URL') ?? null;
   const client = createClient(init, endpoint);
   const partBytes = init.partBytes ?? PART_BYTES;
-  const place = (what: string): ProblemPlace => ({ bucket, what, endpoint });
+  const problemContext = (operation: string): S3ProblemContext => ({ bucket, operation, endpoint });
   const address = `s3://${bucket}/${prefix}`.replace(/\/$/, '');
   const full = (key: string): { Bucket: string; Key: string } => ({ Bucket: bucket, Key: `${prefix}${key}` });
 
   const guarded = async <T>(
-    what: string,
+    operation: string,
     key: string,
     signal: AbortSignal,
     act: () => Promise<StoreResult<T>>,
   ): Promise<StoreResult<T>> => {
-    const complaint = keyComplaint(key);
-    if (complaint !== null) return refused('invalid', complaint, 'choose another key');
+    const keyError = validateKey(key);
+    if (keyError !== null) return storeFailure('invalid', keyError, 'choose another key');
     try {
       signal.throwIfAborted();
       return await act();
     } catch (error) {
-      if (signal.aborted) return refused('aborted', `${what} ${key}: aborted`, 'try again');
+      if (signal.aborted) return storeFailure('aborted', `${operation} ${key}: aborted`, 'try again');
       const { path } = error as NodeJS.ErrnoException;
-      if (typeof path === 'string') return { ok: false, problems: [localProblem(error, path)] };
-      return { ok: false, problems: [problemOf(error, place(`${what} ${key}`))] };
+      if (typeof path === 'string') return { ok: false, problems: [localFileProblem(error, path)] };
+      return { ok: false, problems: [s3ProblemOf(error, problemContext(`${operation} ${key}`))] };
     }
   };
 
@@ -108,13 +108,14 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
   const putFile: ArtifactStore['putFile'] = (key, path, { signal, sha256, onNote }) =>
     guarded('put', key, signal, async (): Promise<StoreResult<PutReceipt>> => {
       const hashed = await hashOnce(path, sha256, signal);
-      const order: UploadOrder = {
+      const order: UploadRequest = {
         store: `${endpoint ?? ''}|${address}`,
         key,
         ...hashed,
         partBytes: partBytesFor(hashed.sizeBytes, partBytes),
       };
-      if (await isThereAlready(path, hashed, () => head(key, signal))) return stored({ key, ...hashed, resumedBytes: hashed.sizeBytes });
+      if (await isAlreadyUploaded(path, hashed, () => head(key, signal)))
+        return storeOk({ key, ...hashed, resumedBytes: hashed.sizeBytes });
       const { resumedBytes } = await uploadFile({
         client,
         bucket,
@@ -123,40 +124,48 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
         order,
         signal,
         note: onNote ?? (() => {}),
-        partsAtOnce: init.partsAtOnce ?? PARTS_AT_ONCE,
+        concurrentParts: init.concurrentParts ?? CONCURRENT_PARTS,
       });
-      const held = await head(key, signal);
-      if (held === null)
-        return refused(
+      const remote = await head(key, signal);
+      if (remote === null)
+        return storeFailure(
           'store-fault',
           `${key}: the store accepted the upload but reports that the object does not exist`,
-          hintFor('store-fault', place(key)),
+          s3HintFor('store-fault', problemContext(key)),
         );
-      if (held.sizeBytes !== hashed.sizeBytes || held.sha256 !== hashed.sha256) {
-        return refused('corrupt', `${key}: the store has ${held.sizeBytes} bytes, hash ${held.sha256}`, hintFor('corrupt', place(key)));
+      if (remote.sizeBytes !== hashed.sizeBytes || remote.sha256 !== hashed.sha256) {
+        return storeFailure(
+          'corrupt',
+          `${key}: the store has ${remote.sizeBytes} bytes, hash ${remote.sha256}`,
+          s3HintFor('corrupt', problemContext(key)),
+        );
       }
-      return stored({ key, ...hashed, resumedBytes });
+      return storeOk({ key, ...hashed, resumedBytes });
     });
 
   const getFile: ArtifactStore['getFile'] = (key, path, signal) =>
     guarded('get', key, signal, async (): Promise<StoreResult<ArtifactInfo>> => {
       const { Body, Metadata } = await client.send(new GetObjectCommand(full(key)), { abortSignal: signal });
-      const promised = Metadata?.[HASH_METADATA] ?? null;
-      const received = await receiveFile(Body as Readable, path, promised);
-      return received.ok ? stored({ key, sizeBytes: received.value.sizeBytes, sha256: promised }) : received;
+      const expectedSha256 = Metadata?.[HASH_METADATA] ?? null;
+      const received = await receiveFile(Body as Readable, path, expectedSha256);
+      return received.ok ? storeOk({ key, sizeBytes: received.value.sizeBytes, sha256: expectedSha256 }) : received;
     });
 
   const list: ArtifactStore['list'] = (wanted, after, signal, limit = LIST_PAGE_MAX) =>
     guarded('list', PROBE_KEY, signal, async () => {
-      const page = await pageOf(client, { bucket, prefix, wanted, after, limit }, signal);
-      if (page !== null) return stored(page);
-      return refused('wrong-endpoint', `${address}: the response is not an S3 object listing`, hintFor('wrong-endpoint', place('list')));
+      const page = await listPage(client, { bucket, prefix, wanted, after, limit }, signal);
+      if (page !== null) return storeOk(page);
+      return storeFailure(
+        'wrong-endpoint',
+        `${address}: the response is not an S3 object listing`,
+        s3HintFor('wrong-endpoint', problemContext('list')),
+      );
     });
 
   const remove: ArtifactStore['delete'] = (key, signal) =>
     guarded('delete', key, signal, async () => {
       await client.send(new DeleteObjectCommand(full(key)), { abortSignal: signal });
-      return stored(null);
+      return storeOk(null);
     });
 
   const store: ArtifactStore = {
@@ -165,23 +174,27 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
     getFile,
     list,
     delete: remove,
-    head: (key, signal) => guarded('head', key, signal, async () => stored(await head(key, signal))),
-    check: (signal) => checkInTime(store, signal, init.checkMsMax ?? CHECK_MS_MAX, hintFor('slow', place('check'))),
+    head: (key, signal) => guarded('head', key, signal, async () => storeOk(await head(key, signal))),
+    check: (signal) => checkWithDeadline(store, signal, init.checkMsMax ?? CHECK_MS_MAX, s3HintFor('slow', problemContext('check'))),
     close: () => client.destroy(),
   };
   return store;
 }
 
 /** Detects an earlier attempt that was interrupted after the upload had completed but before the response arrived. */
-async function isThereAlready(path: string, { sizeBytes, sha256 }: HashedFile, head: () => Promise<ArtifactInfo | null>): Promise<boolean> {
-  if (!existsSync(stateOf(path))) return false;
-  const held = await head();
-  if (held?.sizeBytes !== sizeBytes || held.sha256 !== sha256) return false;
-  await rm(stateOf(path), { force: true });
+async function isAlreadyUploaded(
+  path: string,
+  { sizeBytes, sha256 }: HashedFile,
+  head: () => Promise<ArtifactInfo | null>,
+): Promise<boolean> {
+  if (!existsSync(uploadStatePath(path))) return false;
+  const remote = await head();
+  if (remote?.sizeBytes !== sizeBytes || remote.sha256 !== sha256) return false;
+  await rm(uploadStatePath(path), { force: true });
   return true;
 }
 
-interface PageOrder {
+interface PageRequest {
   readonly bucket: string;
   readonly prefix: string;
   readonly wanted: string;
@@ -190,9 +203,9 @@ interface PageOrder {
 }
 
 /** Lists one page. Returns null if the response is not an S3 listing. */
-async function pageOf(
+async function listPage(
   client: S3Client,
-  { bucket, prefix, wanted, after, limit }: PageOrder,
+  { bucket, prefix, wanted, after, limit }: PageRequest,
   signal: AbortSignal,
 ): Promise<ArtifactPage | null> {
   const StartAfter = after === '' ? undefined : `${prefix}${after}`;
@@ -212,7 +225,7 @@ async function pageOf(
  * Resolves the region as the AWS tools do: from the environment, then from the profile. A launched instance that uses
  * the same bucket has neither.
  */
-export async function regionHere(environment: (name: string) => string | undefined): Promise<string> {
+export async function resolveLocalRegion(environment: (name: string) => string | undefined): Promise<string> {
   const named = environment('AWS_REGION') ?? environment('AWS_DEFAULT_REGION');
   if (named !== undefined) return named;
   const client = new S3Client({});
@@ -236,7 +249,7 @@ function createClient({ environment, pacer, ...init }: S3StoreInit, endpoint: st
   let region: Promise<string> | undefined;
   const client = new S3Client({
     region() {
-      region ??= regionHere(environment);
+      region ??= resolveLocalRegion(environment);
       return region;
     },
     ...credentials,
@@ -252,7 +265,7 @@ function createClient({ environment, pacer, ...init }: S3StoreInit, endpoint: st
       (next) => (args) => {
         const request = args.request as { body?: unknown };
         if (!(request.body instanceof Uint8Array) || request.body.byteLength === 0) return next(args);
-        const body = Readable.from(paced(request.body, pacer), { objectMode: false });
+        const body = Readable.from(pacedChunks(request.body, pacer), { objectMode: false });
         return next({ ...args, request: Object.assign(Object.create(Object.getPrototypeOf(request)), request, { body }) });
       },
       { step: 'deserialize', priority: 'low', name: 'quiltPace' },
@@ -268,15 +281,15 @@ async function hashOnce(path: string, sha256: string | undefined, signal: AbortS
 
 /** S3 names the missing resource in its response. A bare 404 for a listing comes from another kind of server. */
 const notS3 = (address: string): StoreProblem =>
-  refused('wrong-endpoint', `${address}: the server does not implement the S3 API`, 'correct AWS_ENDPOINT_URL_S3')
+  storeFailure('wrong-endpoint', `${address}: the server does not implement the S3 API`, 'correct AWS_ENDPOINT_URL_S3')
     .problems[0] as StoreProblem;
 
-async function checkInTime(store: ArtifactStore, signal: AbortSignal, msMax: number, hint: string): Promise<readonly StoreProblem[]> {
+async function checkWithDeadline(store: ArtifactStore, signal: AbortSignal, msMax: number, hint: string): Promise<readonly StoreProblem[]> {
   const deadline = AbortSignal.timeout(msMax);
   const problems = await check(store, AbortSignal.any([signal, deadline]));
   const isLate = deadline.aborted && !signal.aborted && problems.some(({ cause }) => cause === 'aborted');
   return isLate
-    ? refused('slow', `${store.address}: writing and reading ${PROBE_BYTES} bytes took more than ${msMax} ms`, hint).problems
+    ? storeFailure('slow', `${store.address}: writing and reading ${PROBE_BYTES} bytes took more than ${msMax} ms`, hint).problems
     : problems;
 }
 
@@ -300,7 +313,7 @@ async function check(store: ArtifactStore, signal: AbortSignal): Promise<readonl
     const deleted = await store.delete(key, signal);
     return deleted.ok ? [] : deleted.problems;
   } catch (error) {
-    return [localProblem(error, path)];
+    return [localFileProblem(error, path)];
   } finally {
     await rm(path, { force: true });
   }

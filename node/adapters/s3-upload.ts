@@ -18,21 +18,21 @@ import {
 } from '@aws-sdk/client-s3';
 import { Upload } from '@aws-sdk/lib-storage';
 import {
-  isOtherThanSent,
+  isEtagMismatch,
   type ListedParts,
-  mismatchOf,
   PARTS_MAX,
   parseUploadState,
   planResume,
   type ResumePlan,
   type SentPart,
-  tagOfSent,
-  type UploadOrder,
+  type UploadRequest,
   type UploadState,
+  uploadedPartEtag,
+  uploadStateMismatch,
 } from '../artifacts/resume.ts';
 import type { StoreCause } from '../artifacts/store.ts';
-import { createTidier } from '../artifacts/tidy-memory.ts';
-import { causeOf, isUploadLost } from './s3-problems.ts';
+import { createGcTrigger } from '../artifacts/tidy-memory.ts';
+import { isUploadLost, s3CauseOf } from './s3-problems.ts';
 
 export interface UploadInit {
   readonly client: S3Client;
@@ -40,8 +40,8 @@ export interface UploadInit {
   /** Includes the store's prefix. */
   readonly objectKey: string;
   readonly path: string;
-  readonly order: UploadOrder;
-  readonly partsAtOnce: number;
+  readonly order: UploadRequest;
+  readonly concurrentParts: number;
   readonly signal: AbortSignal;
   readonly note: (note: string) => void;
 }
@@ -50,13 +50,13 @@ export interface UploadInit {
 export const HASH_METADATA = 'quilt-sha256';
 const READ_BYTES = 256 * 1024;
 
-const NEVER_LISTED: ReadonlySet<StoreCause> = new Set<StoreCause>(['denied', 'invalid', 'not-found', 'wrong-endpoint']);
+const PERMANENT_LIST_FAILURES: ReadonlySet<StoreCause> = new Set<StoreCause>(['denied', 'invalid', 'not-found', 'wrong-endpoint']);
 
 /** Returns the path of the state file that an interrupted upload leaves next to its source. */
-export const stateOf = (path: string): string => `${path}.upload`;
+export const uploadStatePath = (path: string): string => `${path}.upload`;
 
 /** The data changed in transit. The store keeps the corrupted copy, so the upload must be repeated. */
-export class AlteredOnTheWay extends Error {
+export class UploadCorruptedError extends Error {
   override readonly name = 'BadDigest';
 }
 
@@ -64,18 +64,18 @@ export class AlteredOnTheWay extends Error {
 export async function uploadFile(init: UploadInit): Promise<{ resumedBytes: number }> {
   const { bucket, objectKey, path, order, signal } = init;
   const before = await stat(path);
-  const statePath = stateOf(path);
+  const statePath = uploadStatePath(path);
   const plan = await planFor(init, statePath);
-  const keeper = createPartKeeper(init, plan, statePath);
+  const tracker = createPartTracker(init, plan, statePath);
   const abortController = new AbortController();
   const abort = (): void => abortController.abort();
   signal.addEventListener('abort', abort);
   const body = createReadStream(path, { highWaterMark: READ_BYTES });
   try {
     const upload = new Upload({
-      client: keeper.client,
+      client: tracker.client,
       partSize: order.partBytes,
-      queueSize: init.partsAtOnce,
+      queueSize: init.concurrentParts,
       leavePartsOnError: true,
       abortController,
       params: { Bucket: bucket, Key: objectKey, Body: body, Metadata: { [HASH_METADATA]: order.sha256 } },
@@ -83,13 +83,14 @@ export async function uploadFile(init: UploadInit): Promise<{ resumedBytes: numb
     if (signal.aborted) abort();
     await upload.done();
     const after = await stat(path);
-    if (after.size !== before.size || after.mtimeMs !== before.mtimeMs) throw new AlteredOnTheWay('the file changed during the upload');
+    if (after.size !== before.size || after.mtimeMs !== before.mtimeMs)
+      throw new UploadCorruptedError('the file changed during the upload');
     await rm(statePath, { force: true });
-    return { resumedBytes: keeper.resumedBytes() };
+    return { resumedBytes: tracker.resumedBytes() };
   } catch (error) {
     abort();
-    await keeper.settle();
-    if (isUploadLost(error) || error instanceof AlteredOnTheWay) await rm(statePath, { force: true });
+    await tracker.settle();
+    if (isUploadLost(error) || error instanceof UploadCorruptedError) await rm(statePath, { force: true });
     throw error;
   } finally {
     signal.removeEventListener('abort', abort);
@@ -104,7 +105,7 @@ async function planFor(init: UploadInit, statePath: string): Promise<ResumePlan>
   });
   if (text === null) return { kind: 'fresh', why: 'it is new', abandonedUploadId: null };
   const state = parseUploadState(text);
-  const mismatch = state === null ? 'the upload state file is invalid' : mismatchOf(state, init.order);
+  const mismatch = state === null ? 'the upload state file is invalid' : uploadStateMismatch(state, init.order);
   const plan: ResumePlan =
     state === null || mismatch !== null
       ? { kind: 'fresh', why: mismatch ?? '', abandonedUploadId: state?.store === init.order.store ? state.uploadId : null }
@@ -138,7 +139,7 @@ async function listParts({ client, bucket, objectKey, signal }: UploadInit, uplo
     const status = (error as { $metadata?: { httpStatusCode?: number } }).$metadata?.httpStatusCode;
     // ListParts is unsupported (some stores treat it as GetObject) or denied, so the upload restarts. Other errors may
     // be transient, and the uploaded parts are worth a retry.
-    if (status === 501 || NEVER_LISTED.has(causeOf(error))) return { kind: 'unlisted', why: (error as Error).name };
+    if (status === 501 || PERMANENT_LIST_FAILURES.has(s3CauseOf(error))) return { kind: 'unlisted', why: (error as Error).name };
     throw error;
   }
 }
@@ -154,7 +155,7 @@ async function abandon({ client, bucket, objectKey, signal, note }: UploadInit, 
   }
 }
 
-interface PartKeeper {
+interface PartTracker {
   readonly client: S3Client;
   resumedBytes(): number;
   /** Resolves once pending state writes have finished. */
@@ -163,17 +164,17 @@ interface PartKeeper {
 
 type Send = (command: unknown, options?: object) => Promise<Record<string, unknown>>;
 
-function createPartKeeper(init: UploadInit, plan: ResumePlan, statePath: string): PartKeeper {
+function createPartTracker(init: UploadInit, plan: ResumePlan, statePath: string): PartTracker {
   const { client, order, signal } = init;
   const send: Send = (command) => (client.send as unknown as Send).call(client, command, { abortSignal: signal });
   const parts = new Map<number, SentPart>();
-  const tidier = createTidier('major', order.partBytes);
+  const tidier = createGcTrigger('major', order.partBytes);
   let resumedBytes = 0;
   let uploadId = plan.kind === 'resume' ? plan.uploadId : '';
   let writing: Promise<unknown> = Promise.resolve();
   const record = (): Promise<unknown> => {
     const state: UploadState = { version: 1, ...order, uploadId, parts: [...parts.values()] };
-    writing = writing.then(() => writeWhole(statePath, JSON.stringify(state)));
+    writing = writing.then(() => writeAtomically(statePath, JSON.stringify(state)));
     return writing;
   };
 
@@ -182,16 +183,16 @@ function createPartKeeper(init: UploadInit, plan: ResumePlan, statePath: string)
     const number = command.input.PartNumber ?? 0;
     const md5 = createHash('md5').update(bytes).digest();
     const part = { number, sizeBytes: bytes.byteLength, md5: md5.toString('hex') };
-    const known = tagOfSent(plan, part);
+    const known = uploadedPartEtag(plan, part);
     if (known !== null) resumedBytes += part.sizeBytes;
-    const tag = known ?? (await sendCompared(send, command, md5));
+    const tag = known ?? (await sendVerified(send, command, md5));
     parts.set(number, { number, tag, sizeBytes: part.sizeBytes });
-    tidier.passed(part.sizeBytes);
+    tidier.addGarbage(part.sizeBytes);
     if (known === null) await record();
     return { ETag: tag };
   };
 
-  const keeping: Send = async (command) => {
+  const trackingSend: Send = async (command) => {
     if (command instanceof CreateMultipartUploadCommand) {
       if (uploadId !== '') return { UploadId: uploadId };
       const created = await send(command);
@@ -204,29 +205,29 @@ function createPartKeeper(init: UploadInit, plan: ResumePlan, statePath: string)
       const md5 = createHash('md5')
         .update(command.input.Body as Uint8Array)
         .digest();
-      return { ETag: await sendCompared(send, command, md5) };
+      return { ETag: await sendVerified(send, command, md5) };
     }
     // Upload passes the metadata on to every command, and a store may be strict about what belongs to which.
     if (command instanceof CompleteMultipartUploadCommand) await writing;
     return send(command);
   };
-  const facade = Object.create(client, { send: { value: keeping } }) as S3Client;
+  const facade = Object.create(client, { send: { value: trackingSend } }) as S3Client;
   return { client: facade, resumedBytes: () => resumedBytes, settle: async () => void (await writing.catch(() => undefined)) };
 }
 
 /** Sends a body with its Content-MD5, verifies the returned ETag, and returns it. */
-async function sendCompared(send: Send, command: PutObjectCommand | UploadPartCommand, md5: Buffer): Promise<string> {
+async function sendVerified(send: Send, command: PutObjectCommand | UploadPartCommand, md5: Buffer): Promise<string> {
   command.input.ContentMD5 = md5.toString('base64');
-  const answer = await send(command);
-  const tag = String(answer.ETag ?? '');
-  const isEncrypted = answer.SSECustomerAlgorithm !== undefined || String(answer.ServerSideEncryption ?? 'AES256') !== 'AES256';
-  if (isOtherThanSent(tag, md5.toString('hex'), isEncrypted)) {
-    throw new AlteredOnTheWay(`the store returned ETag ${tag} for data with MD5 ${md5.toString('hex')}`);
+  const response = await send(command);
+  const tag = String(response.ETag ?? '');
+  const isEncrypted = response.SSECustomerAlgorithm !== undefined || String(response.ServerSideEncryption ?? 'AES256') !== 'AES256';
+  if (isEtagMismatch(tag, md5.toString('hex'), isEncrypted)) {
+    throw new UploadCorruptedError(`the store returned ETag ${tag} for data with MD5 ${md5.toString('hex')}`);
   }
   return tag;
 }
 
-async function writeWhole(path: string, text: string): Promise<void> {
+async function writeAtomically(path: string, text: string): Promise<void> {
   await writeFile(`${path}.part`, text, { mode: 0o600, flush: true });
   await rename(`${path}.part`, path);
 }

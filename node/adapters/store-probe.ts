@@ -2,7 +2,7 @@
 // a prebuilt native addon for common platforms and fails on import elsewhere, so it is imported inside the probe.
 
 /** Returns the error message, or undefined if the store works. The caller creates and removes the folder. */
-export async function storeComplaint(folder: string): Promise<string | undefined> {
+export async function probeStore(folder: string): Promise<string | undefined> {
   try {
     // In the split bundle, a CommonJS package that is imported dynamically has only its default export.
     const { Level } = (await import('level')).default;

@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { Level } from 'level';
 import { assert } from '../base/assert.ts';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
-import type { Restored } from '../core/events.ts';
+import type { RestoredState } from '../core/events.ts';
 import type { Entry, NodeId, WindowFrame } from '../core/messages.ts';
 import type { EntryCodec } from '../wire/entry-codec.ts';
 
@@ -25,13 +25,13 @@ export interface Store {
   /** Writes this node's entries and resolves after fsync, so that a crash cannot undo an entry that was already published. */
   appendOwn(entries: readonly Entry[]): Promise<void>;
   /** Writes other nodes' entries without fsync. Anti-entropy repairs any that a crash loses. */
-  keep(entries: readonly Entry[]): Promise<void>;
+  appendReplicated(entries: readonly Entry[]): Promise<void>;
   /** Idempotent by (node, number). Synced. */
   putWindows(node: NodeId, windows: readonly WindowFrame[]): Promise<void>;
   /** Returns the stored windows with numbers in [from, to], in order. */
   windows(node: NodeId, from: number, to: number): Promise<WindowFrame[]>;
   /** Loads the persisted state when node `self` restarts. Skips entries that fail to decode or verify, because peers have copies. */
-  restore(self: NodeId): Promise<Restored>;
+  restore(self: NodeId): Promise<RestoredState>;
   close(): Promise<void>;
 }
 
@@ -91,7 +91,7 @@ function assemble(database: Database, { folder, codec, verifyEntry }: StoreInit)
 
   return {
     appendOwn: (entries) => write(entryPuts(entries), true),
-    keep: (entries) => write(entryPuts(entries), false),
+    appendReplicated: (entries) => write(entryPuts(entries), false),
     putWindows: (node, windows) =>
       write(
         windows.map(({ number, payload }) => ({ type: 'put', key: keyOf('w', node) + digits(number), value: payload })),

@@ -5,7 +5,7 @@
 // A broken pipe (`| head`) is not an error: further output is discarded and the command keeps its exit code. A pipe
 // buffers only 64 kB, so callers must await `flushed` before exiting.
 
-import { clean } from '../base/clean-text.ts';
+import { sanitizeLine } from '../base/clean-text.ts';
 
 interface Sink {
   write: (text: string) => void;
@@ -49,13 +49,13 @@ export function out(line = ''): void {
 }
 
 /** Writes one line for human readers to stdout, with control characters replaced. */
-export function tell(line = ''): void {
-  out(clean(line));
+export function print(line = ''): void {
+  out(sanitizeLine(line));
 }
 
 /** Writes one error, progress or hint line to stderr, with control characters replaced. */
 export function err(line = ''): void {
-  standardError.write(`${clean(line)}\n`);
+  standardError.write(`${sanitizeLine(line)}\n`);
 }
 
 /** Writes preformatted lines to stderr. They may contain colors and must already be sanitized. */

@@ -5,12 +5,12 @@
 import { closeSync, constants, openSync, readFileSync, readSync, statSync } from 'node:fs';
 import { fail, ok, type Result } from '../base/errors.ts';
 
-const LOOK_EVERY_MS = 20;
+const POLL_MS = 20;
 /** A pipe's writer must start within five seconds. */
-const LOOKS_MAX = 250;
+const POLLS_MAX = 250;
 const CHUNK_BYTES = 65_536;
 
-function refusal(error: unknown, path: string): ReturnType<typeof fail> {
+function readFailure(error: unknown, path: string): ReturnType<typeof fail> {
   const { code, message } = error as NodeJS.ErrnoException;
   const hint = code === 'EACCES' ? 'ask its owner for read permission' : 'paths are relative to the scenario file';
   const text = code === 'ENOENT' || code === 'ENOTDIR' ? `the file ${path} does not exist` : `${path} cannot be read: ${message}`;
@@ -21,15 +21,15 @@ const tooLarge = (path: string, bytesMax: number, hint = 'split it'): ReturnType
   fail({ code: 'QUILT_FILE_TOO_LARGE', message: `${path} is larger than ${Math.round(bytesMax / 1024 / 1024)} MiB`, hint });
 
 /** Reads the file at `resolvedPath`. `path` is the user's spelling, for messages, and `hint` is shown if the file is too large. */
-export function readWholeFile(at: string, path: string, bytesMax: number, hint?: string): Result<Uint8Array> {
+export function readWholeFile(resolvedPath: string, path: string, bytesMax: number, hint?: string): Result<Uint8Array> {
   try {
-    const state = statSync(at);
+    const state = statSync(resolvedPath);
     if (state.isDirectory()) return fail({ code: 'QUILT_FILE', message: `${path} is a folder`, hint: 'specify a file in it' });
     if (!state.isFile())
       return fail({ code: 'QUILT_FILE', message: `${path} is a pipe or a device, not a regular file`, hint: 'save it as a file' });
-    return state.size > bytesMax ? tooLarge(path, bytesMax, hint) : ok(readFileSync(at));
+    return state.size > bytesMax ? tooLarge(path, bytesMax, hint) : ok(readFileSync(resolvedPath));
   } catch (error) {
-    return refusal(error, path);
+    return readFailure(error, path);
   }
 }
 
@@ -42,12 +42,12 @@ export async function readFileOrPipe(path: string, bytesMax: number): Promise<Re
     // Without O_NONBLOCK, opening a pipe would block until it has a writer.
     file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   } catch (error) {
-    return refusal(error, path);
+    return readFailure(error, path);
   }
   try {
     return await readToEnd(file, path, bytesMax);
   } catch (error) {
-    return refusal(error, path);
+    return readFailure(error, path);
   } finally {
     closeSync(file);
   }
@@ -56,15 +56,15 @@ export async function readFileOrPipe(path: string, bytesMax: number): Promise<Re
 async function readToEnd(file: number, path: string, bytesMax: number): Promise<Result<Uint8Array>> {
   const chunks: Uint8Array[] = [];
   let size = 0;
-  let looks = 0;
+  let polls = 0;
   while (size <= bytesMax) {
     const chunk = new Uint8Array(CHUNK_BYTES);
-    const count = readNow(file, chunk);
+    const count = tryRead(file, chunk);
     if (count === 0 && size > 0) return ok(Buffer.concat(chunks));
     if (count === null || count === 0) {
-      if (size === 0 && ++looks > LOOKS_MAX)
+      if (size === 0 && ++polls > POLLS_MAX)
         return fail({ code: 'QUILT_FILE', message: `no input received from ${path}`, hint: 'it is a pipe or a terminal; specify a file' });
-      await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
       continue;
     }
     size += count;
@@ -74,7 +74,7 @@ async function readToEnd(file: number, path: string, bytesMax: number): Promise<
 }
 
 /** Returns null if no data is available yet. */
-function readNow(file: number, chunk: Uint8Array): number | null {
+function tryRead(file: number, chunk: Uint8Array): number | null {
   try {
     return readSync(file, chunk);
   } catch (error) {

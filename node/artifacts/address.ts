@@ -15,7 +15,7 @@ const KEY_CHARACTERS_MAX = 700;
 const PREFIX_CHARACTERS_MAX = 200;
 const SEGMENT_PATTERN = /^[A-Za-z0-9_=@+-][A-Za-z0-9._=@+-]{0,199}$/;
 const BUCKET_PATTERN = /^(?!\d+\.\d+\.\d+\.\d+$)(?!.*\.\.)[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/;
-const FORMS = 'dir:PATH or s3://BUCKET/PREFIX';
+const ADDRESS_FORMATS = 'dir:PATH or s3://BUCKET/PREFIX';
 
 export function parseStoreAddress(text: string): Result<StoreAddress> {
   if (text.startsWith('dir:')) {
@@ -23,17 +23,17 @@ export function parseStoreAddress(text: string): Result<StoreAddress> {
     if (path === '' || path.includes('\0')) return fail(badAddress(text, 'the folder path is missing', 'for example dir:artifacts'));
     return ok({ kind: 'dir', path });
   }
-  if (!text.startsWith('s3://')) return fail(badAddress(text, 'expected a folder or an S3 bucket', `use ${FORMS}`));
+  if (!text.startsWith('s3://')) return fail(badAddress(text, 'expected a folder or an S3 bucket', `use ${ADDRESS_FORMATS}`));
   const [bucket = '', ...segments] = text.slice('s3://'.length).replace(/\/+$/, '').split('/');
   if (!BUCKET_PATTERN.test(bucket)) {
     const hint = 'use 3 to 63 lowercase letters, digits, dots and hyphens; set the endpoint URL in AWS_ENDPOINT_URL_S3';
     return fail(badAddress(text, `'${bucket}' is not a valid bucket name`, hint));
   }
   const prefix = segments.join('/');
-  const complaint = segments.length === 0 ? null : keyComplaint(prefix);
-  if (complaint !== null || prefix.length > PREFIX_CHARACTERS_MAX) {
+  const keyError = segments.length === 0 ? null : validateKey(prefix);
+  if (keyError !== null || prefix.length > PREFIX_CHARACTERS_MAX) {
     return fail(
-      badAddress(text, complaint ?? 'the prefix is too long', `use at most ${PREFIX_CHARACTERS_MAX} characters after the bucket name`),
+      badAddress(text, keyError ?? 'the prefix is too long', `use at most ${PREFIX_CHARACTERS_MAX} characters after the bucket name`),
     );
   }
   return ok({ kind: 's3', bucket, prefix: prefix === '' ? '' : `${prefix}/` });
@@ -46,7 +46,7 @@ const badAddress = (text: string, why: string, hint: string): Problem => ({
 });
 
 /** Returns the reason why the key is invalid, or null if it is valid. */
-export function keyComplaint(key: string): string | null {
+export function validateKey(key: string): string | null {
   if (key.length > KEY_CHARACTERS_MAX) return `a key can have at most ${KEY_CHARACTERS_MAX} characters`;
   for (const segment of key.split('/')) {
     if (!SEGMENT_PATTERN.test(segment))
@@ -59,7 +59,7 @@ export function keyComplaint(key: string): string | null {
  * Converts a relative, slash-separated path to a key. Each disallowed byte, and the equals sign itself, is escaped as
  * =XX, so that no two paths map to the same key.
  */
-export function keyOfPath(path: string): string {
+export function pathToKey(path: string): string {
   const escaped = (text: string): string =>
     [...Buffer.from(text)].map((byte) => `=${byte.toString(16).toUpperCase().padStart(2, '0')}`).join('');
   return path

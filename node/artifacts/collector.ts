@@ -7,16 +7,16 @@
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { assert } from '../base/assert.ts';
-import { keyComplaint } from './address.ts';
+import { validateKey } from './address.ts';
 import { type HashedFile, hashFile } from './files.ts';
-import { createFollower, type Follower, filesBelow } from './follower.ts';
+import { createFileFollower, type FileFollower, listFilesRecursively } from './follower.ts';
 import type { Ledger, SealedSegment } from './ledger.ts';
 import { type LedgerFile, openLedger } from './ledger-file.ts';
-import { LIST_NAME, type NodeList, nodePrefix } from './manifest.ts';
+import { LIST_NAME, type NodeFileList, nodePrefix } from './manifest.ts';
 import { createPacer } from './pacer.ts';
 import { openPathOf, salvageSegment } from './pack.ts';
-import { isEvidence, type Packing, type RotationRules, segmentKey } from './rotation.ts';
-import { createSink, type Sink } from './sink.ts';
+import { isArtifactFile, type RotationRules, type SegmentCompression, segmentKey } from './rotation.ts';
+import { type ArtifactSink, createArtifactSink } from './sink.ts';
 import type { ArtifactClock, ArtifactStore, StoreProblem } from './store.ts';
 import { createUploader, type OutgoingFile, type Uploader, type UploaderCounters } from './uploader.ts';
 
@@ -29,7 +29,7 @@ export interface ArtifactCollectorInit {
   readonly clock: ArtifactClock;
   readonly random: () => number;
   readonly limits?: Partial<CollectorLimits>;
-  readonly packing?: Packing;
+  readonly compression?: SegmentCompression;
   readonly isWanted?: (path: string) => boolean;
   readonly onProblem: (problem: StoreProblem) => void;
   readonly onNote: (note: string) => void;
@@ -39,7 +39,7 @@ export interface CollectorLimits extends RotationRules {
   /** Maximum compressed bytes on disk that the store has not yet confirmed. */
   readonly spoolBytesMax: number;
   readonly filesMax: number;
-  readonly filesAtOnce: number;
+  readonly concurrentFiles: number;
   /** Read rate limit in uncompressed bits per second. Limits the CPU that compression takes from load generation. */
   readonly readBps: number;
   readonly scanMs: number;
@@ -54,11 +54,11 @@ export interface CollectorCounters extends UploaderCounters {
   readonly lostBytes: number;
 }
 
-export interface CollectorEnd {
+export interface CollectorResult {
   /** True if the store has confirmed everything, including the final list. */
-  readonly isWhole: boolean;
+  readonly isComplete: boolean;
   /** Files that were not uploaded and remain on this machine. */
-  readonly left: readonly OutgoingFile[];
+  readonly remaining: readonly OutgoingFile[];
   readonly counters: CollectorCounters;
 }
 
@@ -67,10 +67,10 @@ export interface ArtifactCollector {
    * Returns a sink for output that must not be written to disk uncompressed. `path` is a virtual file name that must
    * not exist in the folder. The same path returns the same sink.
    */
-  sink(path: string): Sink;
+  sink(path: string): ArtifactSink;
   counters(): CollectorCounters;
   /** Collects the remainder of every file and waits for the uploads until `signal` aborts. Call it only once. */
-  finish(signal: AbortSignal): Promise<CollectorEnd>;
+  finish(signal: AbortSignal): Promise<CollectorResult>;
 }
 
 const LIMITS: CollectorLimits = {
@@ -78,7 +78,7 @@ const LIMITS: CollectorLimits = {
   ageMsMax: 30_000,
   spoolBytesMax: 1024 * 1024 * 1024,
   filesMax: 5_000,
-  filesAtOnce: 1,
+  concurrentFiles: 1,
   readBps: 160_000_000,
   scanMs: 1_000,
 };
@@ -98,35 +98,35 @@ export async function startCollector(init: ArtifactCollectorInit): Promise<Artif
   await mkdir(spool, { recursive: true, mode: 0o700 });
   const ledger = await openLedger(join(spool, LEDGER_NAME));
   const parts = assemble(init, limits, spool, ledger);
-  await goOn(parts, init, ledger.before);
+  await recoverSpool(parts, init, ledger.before);
   return run(init, limits, parts);
 }
 
-interface Parts {
+interface CollectorComponents {
   readonly spool: string;
   readonly ledger: LedgerFile;
   readonly uploader: Uploader;
-  readonly follower: Follower;
-  readonly sinks: Map<string, Sink>;
+  readonly follower: FileFollower;
+  readonly sinks: Map<string, ArtifactSink>;
   readonly segments: Map<string, SealedSegment>;
-  readonly packing: Packing;
+  readonly compression: SegmentCompression;
   readonly sealed: (segment: SealedSegment, inode: string, path: string) => Promise<void>;
   readonly send: (key: string, path: string, file: HashedFile) => void;
-  readonly sinkOf: (path: string) => Sink;
+  readonly sinkOf: (path: string) => ArtifactSink;
 }
 
 const sinkInode = (path: string): string => `sink:${path}`;
 
-function assemble(init: ArtifactCollectorInit, limits: CollectorLimits, spool: string, ledger: LedgerFile): Parts {
-  const { store, clock, runId, node, packing = 'zstd' } = init;
+function assemble(init: ArtifactCollectorInit, limits: CollectorLimits, spool: string, ledger: LedgerFile): CollectorComponents {
+  const { store, clock, runId, node, compression = 'zstd' } = init;
   const segments = new Map(ledger.before.segments);
-  const sinks = new Map<string, Sink>();
+  const sinks = new Map<string, ArtifactSink>();
   const prefix = nodePrefix(runId, node);
   const uploader = createUploader({
     store,
     clock,
     random: init.random,
-    filesAtOnce: limits.filesAtOnce,
+    concurrentFiles: limits.concurrentFiles,
     onNote: init.onNote,
     onProblem: init.onProblem,
     async onConfirmed({ key, path }) {
@@ -137,34 +137,35 @@ function assemble(init: ArtifactCollectorInit, limits: CollectorLimits, spool: s
       if (segment !== undefined) await follower.confirmed(segment);
     },
   });
-  const send: Parts['send'] = (key, path, { sizeBytes, sha256 }) => uploader.add({ key: `${prefix}${key}`, path, sizeBytes, sha256 });
-  const sealed: Parts['sealed'] = async (segment, inode, path) => {
+  const send: CollectorComponents['send'] = (key, path, { sizeBytes, sha256 }) =>
+    uploader.add({ key: `${prefix}${key}`, path, sizeBytes, sha256 });
+  const sealed: CollectorComponents['sealed'] = async (segment, inode, path) => {
     await ledger.append({ kind: 'sealed', inode, ...segment });
     segments.set(segment.key, segment);
     send(segment.key, path, segment);
   };
-  const roomBytes = (): number => limits.spoolBytesMax - uploader.counters().waitingBytes;
-  const follower = createFollower({
+  const freeBytes = (): number => limits.spoolBytesMax - uploader.counters().waitingBytes;
+  const follower = createFileFollower({
     folder: init.folder,
     spool: join(spool, FROM_FILES),
     before: ledger.before,
     rules: limits,
-    packing,
+    compression,
     filesMax: limits.filesMax,
-    roomBytes,
+    freeBytes,
     onSealed: sealed,
-    isWanted: init.isWanted ?? isEvidence,
+    isWanted: init.isWanted ?? isArtifactFile,
     onNote: init.onNote,
     readPacer: createPacer(clock, limits.readBps),
   });
-  const sinkOf = (source: string): Sink => {
+  const sinkOf = (source: string): ArtifactSink => {
     const ends = [...segments.values()].filter((segment) => segment.source === source).map(({ toByte }) => toByte);
-    const keyFrom = (fromByte: number): string => segmentKey(source, 0, fromByte, packing);
+    const keyFrom = (fromByte: number): string => segmentKey(source, 0, fromByte, compression);
     const pathOf = (fromByte: number): string => join(spool, FROM_SINKS, keyFrom(fromByte));
-    return createSink({
+    return createArtifactSink({
       rules: limits,
-      packing,
-      roomBytes,
+      compression,
+      freeBytes,
       nowMs: clock.nowMs,
       fromByte: Math.max(0, ...ends),
       pathOf,
@@ -173,24 +174,28 @@ function assemble(init: ArtifactCollectorInit, limits: CollectorLimits, spool: s
       onProblem: (error) => init.onNote(`${source}: a segment was lost: ${(error as Error).message}`),
     });
   };
-  return { spool, ledger, uploader, follower, sinks, segments, packing, sealed, send, sinkOf };
+  return { spool, ledger, uploader, follower, sinks, segments, compression, sealed, send, sinkOf };
 }
 
 /**
  * Recovers after a crash: uploads sealed segments, salvages partial sink segments, and deletes partial segments that
  * can be rebuilt from their source file.
  */
-async function goOn({ spool, packing, sealed, send }: Parts, { onNote }: ArtifactCollectorInit, before: Ledger): Promise<void> {
+async function recoverSpool(
+  { spool, compression, sealed, send }: CollectorComponents,
+  { onNote }: ArtifactCollectorInit,
+  before: Ledger,
+): Promise<void> {
   for (const home of [FROM_FILES, FROM_SINKS]) {
     const folder = join(spool, home);
-    for (const name of await filesBelow(folder)) {
+    for (const name of await listFilesRecursively(folder)) {
       const path = join(folder, name);
       const segment = before.segments.get(name);
       if (segment !== undefined && !before.confirmed.has(name)) send(name, path, segment);
       else if (segment !== undefined || home === FROM_FILES) {
         const isStateOfUpload = name.endsWith('.upload') && before.segments.has(name.slice(0, -'.upload'.length));
         if (!isStateOfUpload) await rm(path);
-      } else await salvage(folder, name, { packing, sealed, onNote });
+      } else await salvage(folder, name, { compression, sealed, onNote });
     }
   }
 }
@@ -199,7 +204,7 @@ async function goOn({ spool, packing, sealed, send }: Parts, { onNote }: Artifac
 async function salvage(
   folder: string,
   name: string,
-  { packing, sealed, onNote }: Pick<Parts, 'packing' | 'sealed'> & Pick<ArtifactCollectorInit, 'onNote'>,
+  { compression, sealed, onNote }: Pick<CollectorComponents, 'compression' | 'sealed'> & Pick<ArtifactCollectorInit, 'onNote'>,
 ): Promise<void> {
   const file = basename(name);
   const key = join(dirname(name), file.startsWith('.') ? file.slice(1).replace(/\.open(\.left)?$/, '') : file);
@@ -207,7 +212,7 @@ async function salvage(
   const found = /^(.+)\.(\d{16})\.(?:zst|gz)$/.exec(key);
   if (found === null) return rm(join(folder, name));
   if (join(folder, name) !== openPathOf(path)) await rename(join(folder, name), openPathOf(path));
-  const salvaged = await salvageSegment(path, packing);
+  const salvaged = await salvageSegment(path, compression);
   if (salvaged === null) return;
   const { rawBytes, ...hashed } = salvaged;
   const [, source = '', digits] = found;
@@ -216,7 +221,7 @@ async function salvage(
   await sealed({ key, ...hashed, source, generation: 0, fromByte, toByte: fromByte + rawBytes }, sinkInode(source), path);
 }
 
-function run(init: ArtifactCollectorInit, limits: CollectorLimits, parts: Parts): ArtifactCollector {
+function run(init: ArtifactCollectorInit, limits: CollectorLimits, parts: CollectorComponents): ArtifactCollector {
   const { clock, onNote } = init;
   const { uploader, follower, sinks, segments, spool } = parts;
   const ending = new AbortController();
@@ -235,12 +240,12 @@ function run(init: ArtifactCollectorInit, limits: CollectorLimits, parts: Parts)
   const sendList = async (isFinal: boolean, signal: AbortSignal): Promise<void> => {
     const path = join(spool, isFinal ? LIST_NAME : `interim-${LIST_NAME}`);
     if (uploader.waiting().some((file) => file.path === path)) return;
-    const list: NodeList = { version: 1, node: init.node, isFinal, segments: [...segments.values()], lostBytes: lostBytes() };
+    const list: NodeFileList = { version: 1, node: init.node, isFinal, segments: [...segments.values()], lostBytes: lostBytes() };
     await writeFile(path, `${JSON.stringify(list)}\n`, { mode: 0o600, flush: true });
     parts.send(LIST_NAME, path, await hashFile(path, signal));
   };
 
-  const turn = async (): Promise<void> => {
+  const scanOnce = async (): Promise<void> => {
     await follower.scan(clock.nowMs(), false, ending.signal);
     for (const sink of sinks.values()) await sink.tick();
     // Upload an interim list in case the node dies.
@@ -253,14 +258,14 @@ function run(init: ArtifactCollectorInit, limits: CollectorLimits, parts: Parts)
   const schedule = (): void => {
     if (ending.signal.aborted) return;
     cancelTimer = clock.after(limits.scanMs, () => {
-      scanning = turn().finally(schedule);
+      scanning = scanOnce().finally(schedule);
     });
   };
   schedule();
 
   return {
     sink(path) {
-      assert(keyComplaint(path) === null, `a sink name must be a valid key: ${path}`);
+      assert(validateKey(path) === null, `a sink name must be a valid key: ${path}`);
       const sink = sinks.get(path) ?? parts.sinkOf(path);
       sinks.set(path, sink);
       return sink;
@@ -285,8 +290,8 @@ function run(init: ArtifactCollectorInit, limits: CollectorLimits, parts: Parts)
       await uploader.idle(signal);
       await uploader.stop();
       await parts.ledger.close();
-      const left = uploader.waiting();
-      return { isWhole: isListed && left.length === 0 && follower.counters().troubledFiles === 0, left, counters: counters() };
+      const remaining = uploader.waiting();
+      return { isComplete: isListed && remaining.length === 0 && follower.counters().troubledFiles === 0, remaining, counters: counters() };
     },
   };
 }

@@ -9,10 +9,10 @@ import { pipeline } from 'node:stream/promises';
 import { createGunzip, createZstdDecompress } from 'node:zlib';
 import type { SealedSegment } from './ledger.ts';
 import { nodePrefix } from './manifest.ts';
-import { nodeLists } from './manifest-writer.ts';
-import { type ArtifactStore, type StoreResult, stored } from './store.ts';
+import { fetchNodeLists } from './manifest-writer.ts';
+import { type ArtifactStore, type StoreResult, storeOk } from './store.ts';
 
-export interface FetchOrder {
+export interface FetchRunRequest {
   readonly store: ArtifactStore;
   readonly runId: string;
   /** Selects files by their path relative to the node's folder. */
@@ -28,7 +28,7 @@ export interface FetchedFile {
   readonly generation: number;
   readonly path: string;
   /** False if a segment is missing or corrupt, in which case the file ends before that segment. */
-  readonly isWhole: boolean;
+  readonly isComplete: boolean;
 }
 
 export interface FetchedRun {
@@ -54,17 +54,17 @@ async function namesBelow(store: ArtifactStore, prefix: string, signal: AbortSig
     after = rest.length === 0 ? key : `${prefix}${name}0`;
     if (rest.length > 0) names.push(name);
   }
-  return stored(names);
+  return storeOk(names);
 }
 
-export const storedRuns = (store: ArtifactStore, signal: AbortSignal): Promise<StoreResult<readonly string[]>> =>
+export const listStoredRuns = (store: ArtifactStore, signal: AbortSignal): Promise<StoreResult<readonly string[]>> =>
   namesBelow(store, '', signal);
 
-export async function fetchRun(order: FetchOrder): Promise<StoreResult<FetchedRun>> {
-  const { store, runId, isWanted, signal } = order;
+export async function fetchRun(request: FetchRunRequest): Promise<StoreResult<FetchedRun>> {
+  const { store, runId, isWanted, signal } = request;
   const nodes = await namesBelow(store, `${runId}/`, signal);
   if (!nodes.ok) return nodes;
-  const lists = await nodeLists({ store, runId, roster: nodes.value, signal });
+  const lists = await fetchNodeLists({ store, runId, roster: nodes.value, signal });
   if (!lists.ok) return lists;
   const files: FetchedFile[] = [];
   for (const [node, { segments }] of lists.value) {
@@ -73,19 +73,19 @@ export async function fetchRun(order: FetchOrder): Promise<StoreResult<FetchedRu
       ({ source, generation }) => `${source}#${String(generation).padStart(8, '0')}`,
     );
     for (const [, ofFile] of [...wanted].sort(([one], [other]) => (one < other ? -1 : 1))) {
-      const path = join(order.folder, `source-${files.length}`);
-      const fetched = await fetchFile(order, node, ofFile, path);
+      const path = join(request.folder, `source-${files.length}`);
+      const fetched = await fetchFile(request, node, ofFile, path);
       if (!fetched.ok) return fetched;
       const { source, generation } = ofFile[0] as SealedSegment;
-      files.push({ node, source, generation, path, isWhole: fetched.value });
+      files.push({ node, source, generation, path, isComplete: fetched.value });
     }
   }
-  return stored({ nodes: nodes.value, files });
+  return storeOk({ nodes: nodes.value, files });
 }
 
 /** Returns whether the file is complete. */
 async function fetchFile(
-  { store, runId, signal }: FetchOrder,
+  { store, runId, signal }: FetchRunRequest,
   node: string,
   segments: readonly SealedSegment[],
   path: string,
@@ -93,15 +93,15 @@ async function fetchFile(
   const packed = `${path}.packed`;
   let end = 0;
   for (const segment of [...segments].sort((one, other) => one.fromByte - other.fromByte)) {
-    if (segment.fromByte !== end) return stored(false);
+    if (segment.fromByte !== end) return storeOk(false);
     const got = await store.getFile(`${nodePrefix(runId, node)}${segment.key}`, packed, signal);
-    if (!got.ok && ['not-found', 'corrupt', 'invalid'].includes(got.problems[0]?.cause ?? '')) return stored(false);
+    if (!got.ok && ['not-found', 'corrupt', 'invalid'].includes(got.problems[0]?.cause ?? '')) return storeOk(false);
     if (!got.ok) return got;
     const unpack = segment.key.endsWith('.gz') ? createGunzip() : createZstdDecompress();
     await pipeline(createReadStream(packed), unpack, createWriteStream(path, { flags: 'a', mode: 0o600 }), { signal });
     await rm(packed);
     end = segment.toByte;
-    if ((await stat(path)).size !== end) return stored(false);
+    if ((await stat(path)).size !== end) return storeOk(false);
   }
-  return stored(true);
+  return storeOk(true);
 }

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { mkdir, open, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { refused, type StoreProblem, type StoreResult, stored } from './store.ts';
+import { type StoreProblem, type StoreResult, storeFailure, storeOk } from './store.ts';
 
 const READ_BYTES = 256 * 1024;
 
@@ -68,24 +68,24 @@ export async function receiveFile(
   const received = { sizeBytes, sha256: hash.digest('hex') };
   if (sha256 !== null && received.sha256 !== sha256) {
     await rm(partPath, { force: true });
-    return refused(
+    return storeFailure(
       'corrupt',
       `${path}: the downloaded data has hash ${received.sha256} instead of ${sha256}`,
       'download it again; if the error persists, the object was modified in the store',
     );
   }
   await rename(partPath, path);
-  return stored(received);
+  return storeOk(received);
 }
 
 const FULL_CODES = new Set(['ENOSPC', 'EDQUOT', 'EFBIG']);
 
 /** Converts a local file system error to a StoreProblem. */
-export function localProblem(error: unknown, path: string): StoreProblem {
+export function localFileProblem(error: unknown, path: string): StoreProblem {
   const { code = 'unknown', message } = error as NodeJS.ErrnoException;
   const isFull = FULL_CODES.has(code);
   const { problems } = isFull
-    ? refused('full', `${path}: no space left (${code})`, 'free some disk space, or choose another location')
-    : refused('local-file', `${path}: ${message}`, 'check the file and the permissions of its folder');
+    ? storeFailure('full', `${path}: no space left (${code})`, 'free some disk space, or choose another location')
+    : storeFailure('local-file', `${path}: ${message}`, 'check the file and the permissions of its folder');
   return problems[0] as StoreProblem;
 }

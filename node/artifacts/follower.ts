@@ -8,29 +8,29 @@ import { join, relative, sep } from 'node:path';
 import type { Ledger, SealedSegment } from './ledger.ts';
 import type { Pacer } from './pacer.ts';
 import { openSegment } from './pack.ts';
-import { bytesDue, isRotatedAway, type Packing, type RotationRules, segmentKey } from './rotation.ts';
-import { createSources, type Source } from './sources.ts';
-import { createTidier } from './tidy-memory.ts';
+import { bytesDue, isRotatedFile, type RotationRules, type SegmentCompression, segmentKey } from './rotation.ts';
+import { createFollowedFiles, type FollowedFile } from './sources.ts';
+import { createGcTrigger } from './tidy-memory.ts';
 
-export interface FollowerInit {
+export interface FileFollowerInit {
   readonly folder: string;
   readonly spool: string;
   readonly before: Ledger;
   readonly rules: RotationRules;
-  readonly packing: Packing;
+  readonly compression: SegmentCompression;
   /** Selects files by their slash-separated path relative to the folder. */
   readonly isWanted: (path: string) => boolean;
   /** Maximum number of files to follow. Additional files are only counted. */
   readonly filesMax: number;
   /** Returns the free space in the spool, in bytes. */
-  readonly roomBytes: () => number;
+  readonly freeBytes: () => number;
   /** Limits the read rate, in uncompressed bits per second, and thus the CPU cost of compression. */
   readonly readPacer: Pacer;
   readonly onSealed: (segment: SealedSegment, inode: string, path: string) => Promise<void>;
   readonly onNote: (note: string) => void;
 }
 
-export interface Follower {
+export interface FileFollower {
   /**
    * Compresses all data that is due. With `isFinal`, every file is treated as closed, so all data is due. An error in
    * one file is reported and does not block the others.
@@ -44,38 +44,38 @@ export interface Follower {
 const MEBIBYTE = 1024 * 1024;
 const READ_BYTES = 256 * 1024;
 
-export function createFollower(init: FollowerInit): Follower {
-  const { rules, packing } = init;
-  const sources = createSources(init.folder, init.before);
+export function createFileFollower(init: FileFollowerInit): FileFollower {
+  const { rules, compression } = init;
+  const sources = createFollowedFiles(init.folder, init.before);
   let heldBackBytes = 0;
   let filesLeftOut = 0;
-  let troubledFiles = 0;
+  let failedFiles = 0;
 
-  const take = async (source: Source, bytes: number, signal: AbortSignal): Promise<void> => {
+  const take = async (source: FollowedFile, bytes: number, signal: AbortSignal): Promise<void> => {
     const fromByte = source.takenBytes;
-    const key = segmentKey(source.source, source.generation, fromByte, packing);
+    const key = segmentKey(source.source, source.generation, fromByte, compression);
     const path = join(init.spool, key);
     const from = join(init.folder, source.path ?? source.source);
-    const packed = await packRange(from, { fromByte, bytes, path, packing }, init.readPacer, signal);
+    const packed = await compressRange(from, { fromByte, bytes, path, compression }, init.readPacer, signal);
     const { source: name, generation } = source;
     const toByte = fromByte + bytes;
     source.takenBytes = toByte;
     await init.onSealed({ key, ...packed, source: name, generation, fromByte, toByte }, source.inode, path);
   };
 
-  const drop = async (source: Source): Promise<void> => {
+  const drop = async (source: FollowedFile): Promise<void> => {
     const { path, sizeBytes, confirmedBytes } = source;
-    if (path === null || sizeBytes === 0 || !isRotatedAway(path) || confirmedBytes < sizeBytes) return;
+    if (path === null || sizeBytes === 0 || !isRotatedFile(path) || confirmedBytes < sizeBytes) return;
     await rm(join(init.folder, path), { force: true });
     sources.forget(source);
   };
 
   const takeDue = async (path: string, nowMs: number, isFinal: boolean, signal: AbortSignal): Promise<void> => {
-    const source = await sources.see(path, nowMs);
+    const source = await sources.refresh(path, nowMs);
     if (source === null) return;
-    const dueNow = (): number => bytesDue(rules, { ...source, isClosed: isFinal || isRotatedAway(path) }, nowMs);
+    const dueNow = (): number => bytesDue(rules, { ...source, isClosed: isFinal || isRotatedFile(path) }, nowMs);
     for (let due = dueNow(); due > 0 && !signal.aborted; due = dueNow()) {
-      if (init.roomBytes() < due) {
+      if (init.freeBytes() < due) {
         heldBackBytes += source.sizeBytes - source.takenBytes;
         break;
       }
@@ -86,17 +86,17 @@ export function createFollower(init: FollowerInit): Follower {
 
   return {
     async scan(nowMs, isFinal, signal) {
-      const paths = (await filesBelow(init.folder)).filter(init.isWanted);
+      const paths = (await listFilesRecursively(init.folder)).filter(init.isWanted);
       filesLeftOut = Math.max(0, paths.length - init.filesMax);
       heldBackBytes = 0;
-      troubledFiles = 0;
+      failedFiles = 0;
       for (const path of paths.slice(0, init.filesMax)) {
         if (signal.aborted) return;
         try {
           await takeDue(path, nowMs, isFinal, signal);
         } catch (error) {
           if (signal.aborted) return;
-          troubledFiles += 1;
+          failedFiles += 1;
           init.onNote(`could not collect ${path}, will retry: ${(error as Error).message}`);
         }
       }
@@ -107,7 +107,7 @@ export function createFollower(init: FollowerInit): Follower {
       source.confirmedBytes += toByte - fromByte;
       await drop(source);
     },
-    counters: () => ({ heldBackBytes, filesLeftOut, troubledFiles }),
+    counters: () => ({ heldBackBytes, filesLeftOut, troubledFiles: failedFiles }),
   };
 }
 
@@ -115,19 +115,19 @@ interface Range {
   readonly fromByte: number;
   readonly bytes: number;
   readonly path: string;
-  readonly packing: Packing;
+  readonly compression: SegmentCompression;
 }
 
 /** Throws if the source is shorter than the range or `signal` aborts. The partial segment is then deleted. */
-async function packRange(
+async function compressRange(
   from: string,
-  { fromByte, bytes, path, packing }: Range,
+  { fromByte, bytes, path, compression }: Range,
   pacer: Pacer,
   signal: AbortSignal,
 ): Promise<{ sizeBytes: number; sha256: string }> {
   let file: FileHandle | null = null;
-  const segment = await openSegment(path, packing);
-  const tidier = createTidier('minor', 8 * MEBIBYTE);
+  const segment = await openSegment(path, compression);
+  const gcTrigger = createGcTrigger('minor', 8 * MEBIBYTE);
   try {
     file = await open(from);
     // One buffer serves the whole range, because the segment has consumed it by the time `write` resolves.
@@ -139,7 +139,7 @@ async function packRange(
       await pacer.take(bytesRead, signal);
       await segment.write(buffer.subarray(0, bytesRead));
       taken += bytesRead;
-      tidier.passed(bytesRead);
+      gcTrigger.addGarbage(bytesRead);
     }
     if (segment.rawBytes() !== bytes) throw new Error(`${from} was truncated while it was being read`);
     return await segment.seal();
@@ -152,7 +152,7 @@ async function packRange(
 }
 
 /** Returns relative, slash-separated paths, sorted so that every scan uses the same order. */
-export async function filesBelow(folder: string): Promise<string[]> {
+export async function listFilesRecursively(folder: string): Promise<string[]> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true }).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return [];
     throw error;

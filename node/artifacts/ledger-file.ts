@@ -4,7 +4,7 @@
 
 import { mkdir, open, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { type Ledger, type LedgerLine, ledgerLine, readLedger } from './ledger.ts';
+import { formatLedgerLine, type Ledger, type LedgerLine, readLedger } from './ledger.ts';
 
 export interface LedgerFile {
   /** Contents of the ledger when the file was opened. */
@@ -25,7 +25,7 @@ export async function openLedger(path: string): Promise<LedgerFile> {
   if (text !== '' && !text.endsWith('\n')) await file.appendFile('\n');
   let writing: Promise<void> = Promise.resolve();
   const write = async (line: LedgerLine): Promise<void> => {
-    await file.appendFile(ledgerLine(line));
+    await file.appendFile(formatLedgerLine(line));
     await file.datasync();
   };
   return {

@@ -21,7 +21,7 @@ export type LedgerLine =
   | { readonly kind: 'confirmed'; readonly key: string };
 
 /** The resume position of a source file. Its segments are stored under the name that the file had when it was first seen. */
-export interface SourceMark {
+export interface SourcePosition {
   readonly source: string;
   readonly generation: number;
   readonly takenBytes: number;
@@ -31,7 +31,7 @@ export interface Ledger {
   readonly segments: ReadonlyMap<string, SealedSegment>;
   readonly confirmed: ReadonlySet<string>;
   /** Keyed by inode, so that a file keeps its identity when it is rotated. */
-  readonly sources: ReadonlyMap<string, SourceMark>;
+  readonly sources: ReadonlyMap<string, SourcePosition>;
   /** Number of unparsable lines. Only the last line can be affected, unless the file was modified externally. */
   readonly brokenLines: number;
 }
@@ -42,7 +42,7 @@ export const SEGMENTS_MAX = 100_000;
 export function readLedger(text: string): Ledger {
   const segments = new Map<string, SealedSegment>();
   const confirmed = new Set<string>();
-  const sources = new Map<string, SourceMark>();
+  const sources = new Map<string, SourcePosition>();
   let brokenLines = 0;
   for (const line of text.split('\n')) {
     if (line === '') continue;
@@ -58,7 +58,7 @@ export function readLedger(text: string): Ledger {
   return { segments, confirmed, sources, brokenLines };
 }
 
-export const ledgerLine = (line: LedgerLine): string => `${JSON.stringify(line)}\n`;
+export const formatLedgerLine = (line: LedgerLine): string => `${JSON.stringify(line)}\n`;
 
 function parseLine(text: string): LedgerLine | null {
   let value: unknown;

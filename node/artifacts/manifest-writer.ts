@@ -10,16 +10,16 @@ import { isSegment, SEGMENTS_MAX } from './ledger.ts';
 import {
   type ArtifactManifest,
   buildManifest,
-  type HeldArtifact,
   LIST_NAME,
   MANIFEST_NAME,
-  manifestText,
-  type NodeList,
+  type NodeFileList,
   nodePrefix,
+  type StoredArtifact,
+  serializeManifest,
 } from './manifest.ts';
-import { type ArtifactStore, type ListedArtifact, refused, type StoreResult, stored } from './store.ts';
+import { type ArtifactStore, type ListedArtifact, type StoreResult, storeFailure, storeOk } from './store.ts';
 
-export interface ManifestOrder {
+export interface ManifestRequest {
   readonly store: ArtifactStore;
   readonly runId: string;
   /** All nodes that are expected to upload artifacts. */
@@ -28,44 +28,45 @@ export interface ManifestOrder {
 }
 
 /** With more, a small store throttles; with fewer, a run of one terabyte takes minutes. */
-const HEADS_AT_ONCE = 16;
+const CONCURRENT_HEAD_REQUESTS = 16;
 /** 6 TB in segments of 64 MB. */
 const OBJECTS_MAX = 100_000;
 
 /** Builds the manifest without writing to the store. */
-export const surveyRun = (order: ManifestOrder): Promise<StoreResult<ArtifactManifest>> => inScratch((folder) => survey(order, folder));
+export const auditRunArtifacts = (request: ManifestRequest): Promise<StoreResult<ArtifactManifest>> =>
+  withTempFolder((folder) => audit(request, folder));
 
-export const writeManifest = (order: ManifestOrder): Promise<StoreResult<ArtifactManifest>> =>
-  inScratch(async (folder) => {
-    const surveyed = await survey(order, folder);
+export const writeManifest = (request: ManifestRequest): Promise<StoreResult<ArtifactManifest>> =>
+  withTempFolder(async (folder) => {
+    const surveyed = await audit(request, folder);
     if (!surveyed.ok) return surveyed;
     const path = join(folder, MANIFEST_NAME);
-    await writeFile(path, manifestText(surveyed.value), { mode: 0o600 });
-    const put = await order.store.putFile(`${order.runId}/${MANIFEST_NAME}`, path, { signal: order.signal });
+    await writeFile(path, serializeManifest(surveyed.value), { mode: 0o600 });
+    const put = await request.store.putFile(`${request.runId}/${MANIFEST_NAME}`, path, { signal: request.signal });
     return put.ok ? surveyed : put;
   });
 
 /** Returns the file list of each node in the roster. Nodes that have not uploaded a list are omitted. */
-export const nodeLists = (order: ManifestOrder): Promise<StoreResult<ReadonlyMap<string, NodeList>>> =>
-  inScratch((folder) => readLists(order, null, folder));
+export const fetchNodeLists = (request: ManifestRequest): Promise<StoreResult<ReadonlyMap<string, NodeFileList>>> =>
+  withTempFolder((folder) => readLists(request, null, folder));
 
 /** Returns the nodes in the roster whose final list is in the store. */
-export async function finishedNodes(order: ManifestOrder): Promise<StoreResult<readonly string[]>> {
-  const lists = await nodeLists(order);
-  return lists.ok ? stored([...lists.value.values()].filter(({ isFinal }) => isFinal).map(({ node }) => node)) : lists;
+export async function finishedNodes(request: ManifestRequest): Promise<StoreResult<readonly string[]>> {
+  const lists = await fetchNodeLists(request);
+  return lists.ok ? storeOk([...lists.value.values()].filter(({ isFinal }) => isFinal).map(({ node }) => node)) : lists;
 }
 
-async function survey(order: ManifestOrder, folder: string): Promise<StoreResult<ArtifactManifest>> {
-  const listed = await listRun(order);
+async function audit(request: ManifestRequest, folder: string): Promise<StoreResult<ArtifactManifest>> {
+  const listed = await listRun(request);
   if (!listed.ok) return listed;
-  const lists = await readLists(order, listed.value, folder);
+  const lists = await readLists(request, listed.value, folder);
   if (!lists.ok) return lists;
-  const held = await hashesOf(order, listed.value, lists.value);
+  const held = await hashesOf(request, listed.value, lists.value);
   if (!held.ok) return held;
-  return stored(buildManifest({ runId: order.runId, roster: order.roster, lists: lists.value, held: held.value }));
+  return storeOk(buildManifest({ runId: request.runId, roster: request.roster, lists: lists.value, held: held.value }));
 }
 
-async function inScratch<T>(act: (folder: string) => Promise<T>): Promise<T> {
+async function withTempFolder<T>(act: (folder: string) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), 'quilt-manifest-'));
   try {
     return await act(folder);
@@ -74,7 +75,7 @@ async function inScratch<T>(act: (folder: string) => Promise<T>): Promise<T> {
   }
 }
 
-async function listRun({ store, runId, signal }: ManifestOrder): Promise<StoreResult<ReadonlyMap<string, ListedArtifact>>> {
+async function listRun({ store, runId, signal }: ManifestRequest): Promise<StoreResult<ReadonlyMap<string, ListedArtifact>>> {
   const found = new Map<string, ListedArtifact>();
   let after: string | null = '';
   while (after !== null) {
@@ -82,11 +83,11 @@ async function listRun({ store, runId, signal }: ManifestOrder): Promise<StoreRe
     if (!page.ok) return page;
     for (const item of page.value.items) found.set(item.key, item);
     if (found.size > OBJECTS_MAX) {
-      return refused('invalid', `the run has more than ${OBJECTS_MAX} objects in ${store.address}`, 'collect fewer or larger files');
+      return storeFailure('invalid', `the run has more than ${OBJECTS_MAX} objects in ${store.address}`, 'collect fewer or larger files');
     }
     after = page.value.next;
   }
-  return stored(found);
+  return storeOk(found);
 }
 
 /**
@@ -94,11 +95,11 @@ async function listRun({ store, runId, signal }: ManifestOrder): Promise<StoreRe
  * null, the list of every node is requested.
  */
 async function readLists(
-  { store, runId, roster, signal }: ManifestOrder,
+  { store, runId, roster, signal }: ManifestRequest,
   listed: ReadonlyMap<string, ListedArtifact> | null,
   folder: string,
-): Promise<StoreResult<ReadonlyMap<string, NodeList>>> {
-  const lists = new Map<string, NodeList>();
+): Promise<StoreResult<ReadonlyMap<string, NodeFileList>>> {
+  const lists = new Map<string, NodeFileList>();
   const path = join(folder, LIST_NAME);
   for (const node of roster) {
     const key = `${nodePrefix(runId, node)}${LIST_NAME}`;
@@ -110,11 +111,11 @@ async function readLists(
     const list = parseNodeList(await readFile(path, 'utf8'), node);
     if (list !== null) lists.set(node, list);
   }
-  return stored(lists);
+  return storeOk(lists);
 }
 
-function parseNodeList(text: string, node: string): NodeList | null {
-  let value: Partial<NodeList>;
+function parseNodeList(text: string, node: string): NodeFileList | null {
+  let value: Partial<NodeFileList>;
   try {
     value = JSON.parse(text);
   } catch {
@@ -128,21 +129,21 @@ function parseNodeList(text: string, node: string): NodeList | null {
 }
 
 async function hashesOf(
-  { store, runId, signal }: ManifestOrder,
+  { store, runId, signal }: ManifestRequest,
   listed: ReadonlyMap<string, ListedArtifact>,
-  lists: ReadonlyMap<string, NodeList>,
-): Promise<StoreResult<ReadonlyMap<string, HeldArtifact>>> {
-  const promised = [...lists].flatMap(([node, { segments }]) => segments.map(({ key }) => `${nodePrefix(runId, node)}${key}`));
-  const waiting = promised.filter((key) => listed.has(key));
-  const held = new Map<string, HeldArtifact>();
+  lists: ReadonlyMap<string, NodeFileList>,
+): Promise<StoreResult<ReadonlyMap<string, StoredArtifact>>> {
+  const expected = [...lists].flatMap(([node, { segments }]) => segments.map(({ key }) => `${nodePrefix(runId, node)}${key}`));
+  const waiting = expected.filter((key) => listed.has(key));
+  const held = new Map<string, StoredArtifact>();
   let failed: StoreResult<never> | null = null;
-  const ask = async (): Promise<void> => {
+  const headNext = async (): Promise<void> => {
     for (let key = waiting.pop(); key !== undefined && failed === null; key = waiting.pop()) {
       const head = await store.head(key, signal);
       if (!head.ok) failed = head;
       else if (head.value !== null) held.set(key, head.value);
     }
   };
-  await Promise.all(Array.from({ length: HEADS_AT_ONCE }, ask));
-  return failed ?? stored(held);
+  await Promise.all(Array.from({ length: CONCURRENT_HEAD_REQUESTS }, headNext));
+  return failed ?? storeOk(held);
 }

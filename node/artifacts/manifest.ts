@@ -8,7 +8,7 @@ import type { ArtifactsSummary } from '../report/summary-types.ts';
 import type { SealedSegment } from './ledger.ts';
 
 /** The list of segments that a node reports having uploaded. */
-export interface NodeList {
+export interface NodeFileList {
   readonly version: 1;
   readonly node: string;
   /** False during the run, and if the node stopped with segments that it could not upload. */
@@ -19,7 +19,7 @@ export interface NodeList {
 }
 
 /** Object metadata reported by the store. The hash is null if it was not requested or is unknown. */
-export interface HeldArtifact {
+export interface StoredArtifact {
   readonly sizeBytes: number;
   readonly sha256: string | null;
 }
@@ -54,16 +54,16 @@ export const nodePrefix = (runId: string, node: string): string => `${runId}/${n
 export const LIST_NAME = 'files.json';
 export const MANIFEST_NAME = 'artifacts.json';
 
-export interface ManifestFacts {
+export interface ManifestInput {
   readonly runId: string;
   /** All nodes that are expected to upload artifacts. */
   readonly roster: readonly string[];
-  readonly lists: ReadonlyMap<string, NodeList>;
+  readonly lists: ReadonlyMap<string, NodeFileList>;
   /** Stored objects by full key. */
-  readonly held: ReadonlyMap<string, HeldArtifact>;
+  readonly held: ReadonlyMap<string, StoredArtifact>;
 }
 
-export function buildManifest(facts: ManifestFacts): ArtifactManifest {
+export function buildManifest(facts: ManifestInput): ArtifactManifest {
   const gaps = facts.roster.flatMap((node) => gapsOfNode(facts, node));
   const lists = [...facts.lists.values()];
   const segments = lists.flatMap((list) => list.segments);
@@ -79,7 +79,7 @@ export function buildManifest(facts: ManifestFacts): ArtifactManifest {
 }
 
 /** Serializes the manifest deterministically. */
-export const manifestText = (manifest: ArtifactManifest): string => `${canonicalJson(manifest)}\n`;
+export const serializeManifest = (manifest: ArtifactManifest): string => `${canonicalJson(manifest)}\n`;
 
 /** Condenses the manifest for the run summary. `names` maps node IDs to short names. */
 export function artifactsSummary(store: string, manifest: ArtifactManifest, names: ReadonlyMap<string, string>): ArtifactsSummary {
@@ -89,7 +89,7 @@ export function artifactsSummary(store: string, manifest: ArtifactManifest, name
   return { store, files: fileCount, bytes: totalBytes, gaps: shown, gapsLeftOut: gapsLeftOut + gaps.length - shown.length, problem };
 }
 
-function gapsOfNode({ runId, lists, held }: ManifestFacts, node: string): ArtifactGap[] {
+function gapsOfNode({ runId, lists, held }: ManifestInput, node: string): ArtifactGap[] {
   const list = lists.get(node);
   if (list === undefined) return [{ kind: 'no-list', node, what: node, detail: 'never uploaded its file list' }];
   const gaps: ArtifactGap[] = [];
@@ -106,7 +106,7 @@ function gapsOfNode({ runId, lists, held }: ManifestFacts, node: string): Artifa
   return [...gaps, ...holesOf(list)];
 }
 
-function gapOf(segment: SealedSegment, held: HeldArtifact | undefined): Pick<ArtifactGap, 'kind' | 'detail'> | null {
+function gapOf(segment: SealedSegment, held: StoredArtifact | undefined): Pick<ArtifactGap, 'kind' | 'detail'> | null {
   if (held === undefined) return { kind: 'absent', detail: `${segment.sizeBytes} bytes are not in the store` };
   if (held.sizeBytes !== segment.sizeBytes)
     return { kind: 'wrong-size', detail: `${held.sizeBytes} bytes instead of ${segment.sizeBytes}` };
@@ -117,7 +117,7 @@ function gapOf(segment: SealedSegment, held: HeldArtifact | undefined): Pick<Art
   };
 }
 
-function holesOf(list: NodeList): ArtifactGap[] {
+function holesOf(list: NodeFileList): ArtifactGap[] {
   const ends = new Map<string, number>();
   const gaps: ArtifactGap[] = [];
   const inOrder = [...list.segments].sort((one, other) => one.generation - other.generation || one.fromByte - other.fromByte);

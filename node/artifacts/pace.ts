@@ -5,7 +5,7 @@
 
 import { assert } from '../base/assert.ts';
 
-export interface Pace {
+export interface BitRateBucket {
   readonly rateBps: number;
   /** Time until which the bytes already released occupy the link. */
   readonly busyUntilMs: number;
@@ -14,13 +14,13 @@ export interface Pace {
 /** A larger value allows a burst after a pause; a smaller one loses throughput when a timer fires late. */
 const BURST_MS = 100;
 
-export function createPace(rateBps: number): Pace {
+export function createBitRateBucket(rateBps: number): BitRateBucket {
   assert(rateBps > 0, 'the rate must be greater than zero bits per second');
   return { rateBps, busyUntilMs: Number.NEGATIVE_INFINITY };
 }
 
 /** Accounts for `bytes` sent at `nowMs`. Returns the new state and the wait before the next send. */
-export function spend(pace: Pace, bytes: number, nowMs: number): { readonly pace: Pace; readonly waitMs: number } {
+export function consumeBytes(pace: BitRateBucket, bytes: number, nowMs: number): { readonly pace: BitRateBucket; readonly waitMs: number } {
   const fromMs = Math.max(pace.busyUntilMs, nowMs - BURST_MS);
   const busyUntilMs = fromMs + (bytes * 8_000) / pace.rateBps;
   return { pace: { ...pace, busyUntilMs }, waitMs: Math.max(0, busyUntilMs - nowMs) };

@@ -2,8 +2,8 @@
 // applies to their sum. Bytes are reserved in small chunks before they are sent, so the limit holds over any 100 ms and
 // not only on average.
 
-import { createPace, spend } from './pace.ts';
-import { type ArtifactClock, pause } from './store.ts';
+import { consumeBytes, createBitRateBucket } from './pace.ts';
+import { type ArtifactClock, abortableDelay } from './store.ts';
 
 export interface Pacer {
   /** Resolves when the bytes may be sent, or when `signal` aborts. */
@@ -11,25 +11,25 @@ export interface Pacer {
 }
 
 /** Bytes sent per write. Each chunk costs a timer, and larger chunks cause bursts. */
-export const PIECE_BYTES = 64 * 1024;
+export const PACED_CHUNK_BYTES = 64 * 1024;
 const never = new AbortController().signal;
 
 export function createPacer(clock: ArtifactClock, rateBps: number): Pacer {
-  let pace = createPace(rateBps);
+  let pace = createBitRateBucket(rateBps);
   return {
     take(bytes, signal = never) {
-      const spent = spend(pace, bytes, clock.nowMs());
+      const spent = consumeBytes(pace, bytes, clock.nowMs());
       pace = spent.pace;
-      return pause(clock, spent.waitMs, signal);
+      return abortableDelay(clock, spent.waitMs, signal);
     },
   };
 }
 
 /** Yields `bytes` in chunks at the pacer's rate. */
-export async function* paced(bytes: Uint8Array, pacer: Pacer, signal?: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
-  for (let offset = 0; offset < bytes.byteLength; offset += PIECE_BYTES) {
-    const piece = bytes.subarray(offset, offset + PIECE_BYTES);
-    await pacer.take(piece.byteLength, signal);
-    yield piece;
+export async function* pacedChunks(bytes: Uint8Array, pacer: Pacer, signal?: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
+  for (let offset = 0; offset < bytes.byteLength; offset += PACED_CHUNK_BYTES) {
+    const chunk = bytes.subarray(offset, offset + PACED_CHUNK_BYTES);
+    await pacer.take(chunk.byteLength, signal);
+    yield chunk;
   }
 }

@@ -11,7 +11,7 @@ import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { constants, createGunzip, createGzip, createZstdCompress, createZstdDecompress } from 'node:zlib';
 import type { HashedFile } from './files.ts';
-import type { Packing } from './rotation.ts';
+import type { SegmentCompression } from './rotation.ts';
 
 /** Logs shrink to about a tenth at the lowest level. Higher levels take twice the time to gain a few percent. */
 const ZSTD_LEVEL = 1;
@@ -32,10 +32,10 @@ export interface OpenSegment {
 /** Returns the temporary path of a segment while it is being written. */
 export const openPathOf = (path: string): string => join(dirname(path), `.${basename(path)}.open`);
 
-export async function openSegment(path: string, packing: Packing): Promise<OpenSegment> {
+export async function openSegment(path: string, packing: SegmentCompression): Promise<OpenSegment> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   const openPath = openPathOf(path);
-  const packer = packerOf(packing);
+  const compressor = createCompressor(packing);
   const hash = createHash('sha256');
   let sizeBytes = 0;
   let rawBytes = 0;
@@ -46,7 +46,7 @@ export async function openSegment(path: string, packing: Packing): Promise<OpenS
       yield chunk;
     }
   };
-  const done = pipeline(packer, hashed, createWriteStream(openPath, { mode: 0o600, flush: true }));
+  const done = pipeline(compressor, hashed, createWriteStream(openPath, { mode: 0o600, flush: true }));
   // `write` and `seal` report failures. This prevents an unhandled rejection between those calls.
   done.catch(() => undefined);
   const settled = (act: (done: (error?: Error | null) => void) => void): Promise<void> =>
@@ -60,51 +60,54 @@ export async function openSegment(path: string, packing: Packing): Promise<OpenS
     rawBytes: () => rawBytes,
     async write(chunk) {
       rawBytes += chunk.byteLength;
-      await settled((finished) => packer.write(chunk, finished));
+      await settled((finished) => compressor.write(chunk, finished));
     },
-    flush: () => settled((finished) => flushOf(packer, packing, finished)),
+    flush: () => settled((finished) => flushCompressor(compressor, packing, finished)),
     async seal() {
-      packer.end();
+      compressor.end();
       await done;
       await rename(openPath, path);
       return { sizeBytes, sha256: hash.digest('hex') };
     },
     async discard() {
-      packer.destroy();
+      compressor.destroy();
       await done.catch(() => undefined);
       await rm(openPath, { force: true });
     },
   };
 }
 
-const packerOf = (packing: Packing): Duplex =>
+const createCompressor = (packing: SegmentCompression): Duplex =>
   packing === 'gzip'
     ? createGzip({ level: GZIP_LEVEL })
     : createZstdCompress({ params: { [constants.ZSTD_c_compressionLevel]: ZSTD_LEVEL, [constants.ZSTD_c_checksumFlag]: 1 } });
 
-function flushOf(packer: Duplex, packing: Packing, finished: () => void): void {
+function flushCompressor(compressor: Duplex, packing: SegmentCompression, finished: () => void): void {
   const kind = packing === 'gzip' ? constants.Z_SYNC_FLUSH : constants.ZSTD_e_flush;
-  (packer as unknown as { flush(kind: number, finished: () => void): void }).flush(kind, finished);
+  (compressor as unknown as { flush(kind: number, finished: () => void): void }).flush(kind, finished);
 }
 
 /** Decompresses a file. A truncated file yields its readable part. */
-export async function* unpack(path: string, packing: Packing): AsyncGenerator<Uint8Array, void, undefined> {
-  const unpacker =
+export async function* decompressFile(path: string, packing: SegmentCompression): AsyncGenerator<Uint8Array, void, undefined> {
+  const decompressor =
     packing === 'gzip'
       ? createGunzip({ finishFlush: constants.Z_SYNC_FLUSH })
       : createZstdDecompress({ finishFlush: constants.ZSTD_e_flush });
   const source = createReadStream(path);
-  source.on('error', (error) => unpacker.destroy(error));
-  yield* source.pipe(unpacker) as AsyncIterable<Uint8Array>;
+  source.on('error', (error) => decompressor.destroy(error));
+  yield* source.pipe(decompressor) as AsyncIterable<Uint8Array>;
 }
 
 /** Rebuilds a valid segment from the partial file of a crashed process. Returns null if nothing was readable. */
-export async function salvageSegment(path: string, packing: Packing): Promise<(HashedFile & { readonly rawBytes: number }) | null> {
+export async function salvageSegment(
+  path: string,
+  packing: SegmentCompression,
+): Promise<(HashedFile & { readonly rawBytes: number }) | null> {
   const leftPath = `${openPathOf(path)}.left`;
   await rename(openPathOf(path), leftPath);
   const segment = await openSegment(path, packing);
   try {
-    for await (const chunk of unpack(leftPath, packing)) await segment.write(chunk);
+    for await (const chunk of decompressFile(leftPath, packing)) await segment.write(chunk);
   } catch {
     // The file ends in the middle of a block. The earlier blocks have been copied.
   }

@@ -22,7 +22,7 @@ export interface UploadState {
   readonly parts: readonly SentPart[];
 }
 
-export type UploadOrder = Omit<UploadState, 'version' | 'uploadId' | 'parts'>;
+export type UploadRequest = Omit<UploadState, 'version' | 'uploadId' | 'parts'>;
 
 export type ListedParts =
   | { readonly kind: 'listed'; readonly parts: readonly SentPart[] }
@@ -50,10 +50,10 @@ export function partBytesFor(sizeBytes: number, wantedBytes: number): number {
 }
 
 /** Returns why the saved state does not match the requested upload, or null if it matches. */
-export function mismatchOf(state: UploadState, order: UploadOrder): string | null {
-  if (state.store !== order.store || state.key !== order.key) return 'the destination has changed';
-  if (state.sizeBytes !== order.sizeBytes || state.sha256 !== order.sha256) return 'the file has changed';
-  if (state.partBytes !== order.partBytes) return 'the part size has changed';
+export function uploadStateMismatch(state: UploadState, request: UploadRequest): string | null {
+  if (state.store !== request.store || state.key !== request.key) return 'the destination has changed';
+  if (state.sizeBytes !== request.sizeBytes || state.sha256 !== request.sha256) return 'the file has changed';
+  if (state.partBytes !== request.partBytes) return 'the part size has changed';
   return null;
 }
 
@@ -66,27 +66,27 @@ export function planResume(state: UploadState, listed: ListedParts): ResumePlan 
   return { kind: 'resume', uploadId, recorded: parts, listed: listed.parts };
 }
 
-const bare = (tag: string): string => tag.replaceAll('"', '').toLowerCase();
+const normalizeEtag = (tag: string): string => tag.replaceAll('"', '').toLowerCase();
 
 /** Returns the part's ETag if the store already has exactly these bytes, otherwise null. */
-export function tagOfSent(
+export function uploadedPartEtag(
   plan: ResumePlan,
   part: { readonly number: number; readonly sizeBytes: number; readonly md5: string },
 ): string | null {
   if (plan.kind === 'fresh') return null;
   const listed = plan.listed.find(({ number }) => number === part.number);
   if (listed === undefined || listed.sizeBytes !== part.sizeBytes) return null;
-  if (bare(listed.tag) === part.md5) return listed.tag;
+  if (normalizeEtag(listed.tag) === part.md5) return listed.tag;
   // An encrypting store returns ETags that are not MD5 hashes, so the ETag must match the recorded one.
   const recorded = plan.recorded.find(({ number }) => number === part.number);
-  return recorded !== undefined && bare(recorded.tag) === bare(listed.tag) && !isMd5(listed.tag) ? listed.tag : null;
+  return recorded !== undefined && normalizeEtag(recorded.tag) === normalizeEtag(listed.tag) && !isMd5(listed.tag) ? listed.tag : null;
 }
 
-const isMd5 = (tag: string): boolean => /^[0-9a-f]{32}$/.test(bare(tag));
+const isMd5 = (tag: string): boolean => /^[0-9a-f]{32}$/.test(normalizeEtag(tag));
 
 /** Returns true if the ETag shows that the store received different bytes. The ETags of an encrypting store cannot be checked. */
-export function isOtherThanSent(tag: string, md5: string, isEncrypted: boolean): boolean {
-  return !isEncrypted && isMd5(tag) && bare(tag) !== md5;
+export function isEtagMismatch(tag: string, md5: string, isEncrypted: boolean): boolean {
+  return !isEncrypted && isMd5(tag) && normalizeEtag(tag) !== md5;
 }
 
 /** Returns null if the text is not a valid state file: truncated, from another version, or from another program. */

@@ -3,8 +3,8 @@
 // current segment. The name contains the start offset, so the segments sort in order and their decompressed
 // concatenation is the file.
 
-import { retryWaits } from '../base/retry.ts';
-import { keyOfPath } from './address.ts';
+import { exponentialBackoff } from '../base/retry.ts';
+import { pathToKey } from './address.ts';
 
 export interface RotationRules {
   /** Uncompressed size of a full segment. Larger segments mean fewer objects; smaller ones use less disk and lose less in a crash. */
@@ -31,33 +31,33 @@ export function bytesDue(rules: RotationRules, source: SourceState, nowMs: numbe
   return source.isClosed || nowMs - source.waitingSinceMs >= rules.ageMsMax ? waiting : 0;
 }
 
-export type Packing = 'zstd' | 'gzip';
-const SUFFIX: Readonly<Record<Packing, string>> = { zstd: '.zst', gzip: '.gz' };
+export type SegmentCompression = 'zstd' | 'gzip';
+const SUFFIX: Readonly<Record<SegmentCompression, string>> = { zstd: '.zst', gzip: '.gz' };
 /** 9,999 TB. */
 const OFFSET_DIGITS = 16;
 
 /** `generation` is the number of times the file was replaced by a new file with the same name. */
-export function segmentKey(path: string, generation: number, fromByte: number, packing: Packing): string {
+export function segmentKey(path: string, generation: number, fromByte: number, compression: SegmentCompression): string {
   const replaced = generation === 0 ? '' : `.g${generation}`;
-  return `${keyOfPath(path)}${replaced}.${String(fromByte).padStart(OFFSET_DIGITS, '0')}${SUFFIX[packing]}`;
+  return `${pathToKey(path)}${replaced}.${String(fromByte).padStart(OFFSET_DIGITS, '0')}${SUFFIX[compression]}`;
 }
 
 /** Backoff before retrying a failed upload. */
-export const backOffMs = retryWaits({ firstMs: 500, maxMs: 60_000 });
+export const uploadBackoffMs = exponentialBackoff({ firstMs: 500, maxMs: 60_000 });
 
 /** Keys and other secrets never leave the machine, whatever the caller selects. */
 const SECRET_NAMES = /(^|\/)(ticket|identity|[^/]*\.(key|pem|p12|ticket|seed))$|(^|\/)\./i;
-const EVIDENCE_NAMES = /\.(log|jsonl?|txt|csv|ya?ml|bin|pcap|pcapng|wav|out|err|xml|html)(\.\d+)?$/i;
+const ARTIFACT_NAMES = /\.(log|jsonl?|txt|csv|ya?ml|bin|pcap|pcapng|wav|out|err|xml|html)(\.\d+)?$/i;
 
 /**
  * Returns true if a file in a node's folder is an artifact: its name is on the allowlist and does not look like a
  * secret. `path` is relative and slash-separated.
  */
-export function isEvidence(path: string): boolean {
-  return EVIDENCE_NAMES.test(path) && !SECRET_NAMES.test(path);
+export function isArtifactFile(path: string): boolean {
+  return ARTIFACT_NAMES.test(path) && !SECRET_NAMES.test(path);
 }
 
 /** Returns true for a rotated file such as `NAME.1`, which is no longer written to. */
-export function isRotatedAway(path: string): boolean {
+export function isRotatedFile(path: string): boolean {
   return /\.[a-z]+\.\d{1,3}$/i.test(path);
 }

@@ -5,22 +5,22 @@
 
 import type { HashedFile } from './files.ts';
 import { type OpenSegment, openSegment } from './pack.ts';
-import type { Packing, RotationRules } from './rotation.ts';
+import type { RotationRules, SegmentCompression } from './rotation.ts';
 
-export interface SinkInit {
+export interface ArtifactSinkInit {
   readonly rules: RotationRules;
-  readonly packing: Packing;
+  readonly compression: SegmentCompression;
   /** Returns the path of the segment that starts at this offset. */
   readonly pathOf: (fromByte: number) => string;
   readonly fromByte: number;
-  readonly roomBytes: () => number;
+  readonly freeBytes: () => number;
   readonly nowMs: () => number;
   /** The next segment waits for the returned promise. */
   readonly onSealed: (file: HashedFile, fromByte: number, toByte: number) => Promise<void>;
   readonly onProblem: (error: unknown) => void;
 }
 
-export interface Sink {
+export interface ArtifactSink {
   /** Returns false if the chunk was dropped. */
   write(chunk: Uint8Array): boolean;
   /** Seals the current segment if it is old enough, and otherwise flushes it so that it can be salvaged. */
@@ -32,7 +32,7 @@ export interface Sink {
 /** Maximum bytes queued for the compressor. A simulator that writes more than 4 MB during one disk write loses lines. */
 const QUEUE_BYTES_MAX = 4 * 1024 * 1024;
 
-export function createSink(init: SinkInit): Sink {
+export function createArtifactSink(init: ArtifactSinkInit): ArtifactSink {
   const { rules, nowMs } = init;
   let segment: OpenSegment | null = null;
   let fromByte = init.fromByte;
@@ -43,7 +43,7 @@ export function createSink(init: SinkInit): Sink {
   let work: Promise<void> = Promise.resolve();
 
   /** Serializes operations. A failure, such as a full disk, discards the current segment and is reported. */
-  const inTurn = (act: () => Promise<void>): Promise<void> => {
+  const enqueue = (act: () => Promise<void>): Promise<void> => {
     work = work.then(act).catch(async (error) => {
       lostBytes += segment?.rawBytes() ?? 0;
       fromByte += segment?.rawBytes() ?? 0;
@@ -57,7 +57,7 @@ export function createSink(init: SinkInit): Sink {
   const append = async (chunk: Uint8Array): Promise<void> => {
     queuedBytes -= chunk.byteLength;
     if (segment === null) {
-      segment = await openSegment(init.pathOf(fromByte), init.packing);
+      segment = await openSegment(init.pathOf(fromByte), init.compression);
       openedMs = nowMs();
     }
     await segment.write(chunk);
@@ -77,24 +77,24 @@ export function createSink(init: SinkInit): Sink {
 
   return {
     write(chunk) {
-      const isDropped = isClosed || queuedBytes + chunk.byteLength > QUEUE_BYTES_MAX || init.roomBytes() < rules.segmentBytes;
+      const isDropped = isClosed || queuedBytes + chunk.byteLength > QUEUE_BYTES_MAX || init.freeBytes() < rules.segmentBytes;
       if (isDropped) {
         lostBytes += chunk.byteLength;
         return false;
       }
       queuedBytes += chunk.byteLength;
-      void inTurn(() => append(chunk));
+      void enqueue(() => append(chunk));
       return true;
     },
     tick: () =>
-      inTurn(async () => {
+      enqueue(async () => {
         if (segment === null) return;
         if (nowMs() - openedMs >= rules.ageMsMax) await seal();
         else await segment.flush();
       }),
     close() {
       isClosed = true;
-      return inTurn(seal);
+      return enqueue(seal);
     },
     lostBytes: () => lostBytes,
   };

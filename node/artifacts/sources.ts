@@ -4,9 +4,9 @@
 
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Ledger, SourceMark } from './ledger.ts';
+import type { Ledger, SourcePosition } from './ledger.ts';
 
-export interface Source extends SourceMark {
+export interface FollowedFile extends SourcePosition {
   readonly inode: string;
   /** Current path, or null if this process has not seen the file yet. */
   path: string | null;
@@ -16,16 +16,16 @@ export interface Source extends SourceMark {
   waitingSinceMs: number;
 }
 
-export interface Sources {
+export interface FollowedFiles {
   /** Updates and returns the state of the file, or null if the file no longer exists. */
-  see(path: string, nowMs: number): Promise<Source | null>;
-  find(source: string, generation: number): Source | undefined;
+  refresh(path: string, nowMs: number): Promise<FollowedFile | null>;
+  find(source: string, generation: number): FollowedFile | undefined;
   /** Removes a source whose file was deleted. */
-  forget(source: Source): void;
+  forget(source: FollowedFile): void;
 }
 
-export function createSources(folder: string, before: Ledger): Sources {
-  const sources = new Map<string, Source>();
+export function createFollowedFiles(folder: string, before: Ledger): FollowedFiles {
+  const sources = new Map<string, FollowedFile>();
   const generations = new Map<string, number>();
   const confirmedOf = new Map<string, number>();
   for (const { key, source, generation, fromByte, toByte } of before.segments.values()) {
@@ -38,7 +38,7 @@ export function createSources(folder: string, before: Ledger): Sources {
     generations.set(mark.source, Math.max(generations.get(mark.source) ?? 0, mark.generation));
   }
 
-  const begin = (inode: string, path: string, nowMs: number): Source => {
+  const begin = (inode: string, path: string, nowMs: number): FollowedFile => {
     const last = generations.get(path);
     const generation = last === undefined ? 0 : last + 1;
     generations.set(path, generation);
@@ -47,7 +47,7 @@ export function createSources(folder: string, before: Ledger): Sources {
     return source;
   };
 
-  const see = async (path: string, nowMs: number): Promise<Source | null> => {
+  const refresh = async (path: string, nowMs: number): Promise<FollowedFile | null> => {
     const found = await stat(join(folder, path), { bigint: true }).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return null;
       throw error;
@@ -65,7 +65,7 @@ export function createSources(folder: string, before: Ledger): Sources {
   };
 
   return {
-    see,
+    refresh,
     find: (name, generation) => [...sources.values()].find((each) => each.source === name && each.generation === generation),
     forget: (source) => void sources.delete(source.inode),
   };

@@ -29,8 +29,8 @@ export interface StoreProblem extends Problem {
 
 export type StoreResult<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly problems: readonly StoreProblem[] };
 
-export const stored = <T>(value: T): StoreResult<T> => ({ ok: true, value });
-export const refused = (cause: StoreCause, message: string, hint: string): { ok: false; problems: readonly StoreProblem[] } => ({
+export const storeOk = <T>(value: T): StoreResult<T> => ({ ok: true, value });
+export const storeFailure = (cause: StoreCause, message: string, hint: string): { ok: false; problems: readonly StoreProblem[] } => ({
   ok: false,
   problems: [{ cause, code: CODES[cause], message, hint }],
 });
@@ -54,8 +54,8 @@ const CODES: Readonly<Record<StoreCause, StoreProblem['code']>> = {
 };
 
 /** Causes that are likely to be transient. The others need operator action. The uploader keeps the file in both cases. */
-const PASSING: ReadonlySet<StoreCause> = new Set<StoreCause>(['corrupt', 'slow', 'store-fault', 'throttled', 'unreachable']);
-export const isPassing = ({ cause }: StoreProblem): boolean => PASSING.has(cause);
+const TRANSIENT_CAUSES: ReadonlySet<StoreCause> = new Set<StoreCause>(['corrupt', 'slow', 'store-fault', 'throttled', 'unreachable']);
+export const isTransientStoreProblem = ({ cause }: StoreProblem): boolean => TRANSIENT_CAUSES.has(cause);
 
 export interface ArtifactInfo {
   readonly key: string;
@@ -126,7 +126,7 @@ export interface ArtifactClock {
 }
 
 /** Resolves after about `ms`, or immediately when `signal` aborts. */
-export function pause(clock: ArtifactClock, ms: number, signal: AbortSignal): Promise<void> {
+export function abortableDelay(clock: ArtifactClock, ms: number, signal: AbortSignal): Promise<void> {
   if (signal.aborted || ms <= 0) return Promise.resolve();
   return new Promise((resolve) => {
     const end = (): void => {

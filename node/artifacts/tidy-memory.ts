@@ -7,9 +7,9 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-export interface Tidier {
+export interface GcTrigger {
   /** Records that buffers with this many bytes have become garbage. */
-  passed(bytes: number): void;
+  addGarbage(bytes: number): void;
 }
 
 type Kind = 'minor' | 'major';
@@ -17,21 +17,21 @@ type Collect = (options: { type: Kind }) => void;
 
 let collect: Collect | null | undefined;
 
-function collector(): Collect | null {
+function exposeGc(): Collect | null {
   setFlagsFromString('--expose-gc');
   const found: unknown = runInNewContext("typeof gc === 'function' ? gc : null");
   return typeof found === 'function' ? (found as Collect) : null;
 }
 
 /** `bytesBetween` is the interval between collections. A smaller value costs CPU time, and a larger one costs memory. */
-export function createTidier(kind: Kind, bytesBetween: number): Tidier {
+export function createGcTrigger(kind: Kind, bytesBetween: number): GcTrigger {
   let bytesSince = 0;
   return {
-    passed(bytes) {
+    addGarbage(bytes) {
       bytesSince += bytes;
       if (bytesSince < bytesBetween) return;
       bytesSince = 0;
-      collect ??= collector();
+      collect ??= exposeGc();
       collect?.({ type: kind });
     },
   };

@@ -3,8 +3,8 @@
 // full, and an operator can fix a configuration error (access denied, missing bucket) during the run. The producer
 // limits disk use. A problem is reported when it first occurs and when its cause changes, not on every retry.
 
-import { backOffMs } from './rotation.ts';
-import { type ArtifactClock, type ArtifactStore, pause, type StoreProblem } from './store.ts';
+import { uploadBackoffMs } from './rotation.ts';
+import { type ArtifactClock, type ArtifactStore, abortableDelay, type StoreProblem } from './store.ts';
 
 export interface OutgoingFile {
   /** Key in the store. */
@@ -20,7 +20,7 @@ export interface UploaderInit {
   /** Returns a number in [0, 1). */
   readonly random: () => number;
   /** Maximum concurrent uploads. Each one holds the store's part buffers. */
-  readonly filesAtOnce: number;
+  readonly concurrentFiles: number;
   /** Called when the store has confirmed the file. If the promise rejects, the file is uploaded again. */
   readonly onConfirmed: (file: OutgoingFile) => Promise<void>;
   readonly onProblem: (problem: StoreProblem, file: OutgoingFile) => void;
@@ -54,7 +54,7 @@ export function createUploader(init: UploaderInit): Uploader {
   const senders = new Set<Promise<void>>();
   const stopping = new AbortController();
   let idleCallbacks: (() => void)[] = [];
-  let told = '';
+  let reportedCause = '';
   let confirmedFiles = 0;
   let confirmedBytes = 0;
   let resumedBytes = 0;
@@ -75,14 +75,14 @@ export function createUploader(init: UploaderInit): Uploader {
     confirmedBytes += file.sizeBytes;
     waitingBytes -= file.sizeBytes;
     resumedBytes += put.value.resumedBytes;
-    told = '';
+    reportedCause = '';
     return null;
   };
 
-  const tell = (problem: StoreProblem, file: OutgoingFile): void => {
+  const reportProblem = (problem: StoreProblem, file: OutgoingFile): void => {
     failedTries += 1;
-    if (problem.cause !== told) init.onProblem(problem, file);
-    told = problem.cause;
+    if (problem.cause !== reportedCause) init.onProblem(problem, file);
+    reportedCause = problem.cause;
   };
 
   const work = async (): Promise<void> => {
@@ -96,13 +96,13 @@ export function createUploader(init: UploaderInit): Uploader {
       failures = problem === null ? 0 : failures + 1;
       if (problem === null) continue;
       queue.push(file);
-      if (problem.cause !== 'aborted') tell(problem, file);
-      await pause(clock, backOffMs(failures, init.random()), stopping.signal);
+      if (problem.cause !== 'aborted') reportProblem(problem, file);
+      await abortableDelay(clock, uploadBackoffMs(failures, init.random()), stopping.signal);
     }
   };
 
   const start = (): void => {
-    if (senders.size >= init.filesAtOnce || stopping.signal.aborted) return;
+    if (senders.size >= init.concurrentFiles || stopping.signal.aborted) return;
     const sender = work().finally(() => {
       senders.delete(sender);
       // A file may have been added after the last check of the queue.

@@ -2,23 +2,23 @@
 // on every node.
 
 /** Output is buffered up to this length before it is passed to `write`. */
-const PIECE_LENGTH = 65_536;
+const CHUNK_LENGTH = 65_536;
 
 /**
  * Streams the canonical JSON of plain data in chunks, so that a table of a million rows never becomes one string.
  * Regular expressions become their source, and iterables become arrays. Functions and symbols indicate a bug in the
  * caller and become null.
  */
-export function writeCanonicalJson(value: unknown, write: (piece: string) => void): void {
-  let piece = '';
+export function writeCanonicalJson(value: unknown, write: (chunk: string) => void): void {
+  let chunk = '';
   const add = (text: string): void => {
-    piece += text;
-    if (piece.length < PIECE_LENGTH) return;
-    write(piece);
-    piece = '';
+    chunk += text;
+    if (chunk.length < CHUNK_LENGTH) return;
+    write(chunk);
+    chunk = '';
   };
   visit(value, add);
-  write(piece);
+  write(chunk);
 }
 
 export function canonicalJson(value: unknown): string {
@@ -41,13 +41,13 @@ function visit(value: unknown, add: (text: string) => void): void {
   if (typeof value !== 'object') return add('null');
   const { writeJson } = value as Partial<WritesJson>;
   if (typeof writeJson === 'function') return writeJson(add);
-  let between = '';
+  let separator = '';
   if (Symbol.iterator in value) {
     add('[');
     for (const item of value as Iterable<unknown>) {
-      add(between);
+      add(separator);
       visit(item, add);
-      between = ',';
+      separator = ',';
     }
     return add(']');
   }
@@ -55,9 +55,9 @@ function visit(value: unknown, add: (text: string) => void): void {
   const fields = Object.entries(value).filter(([, field]) => field !== undefined);
   fields.sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
   for (const [key, field] of fields) {
-    add(`${between}${JSON.stringify(key)}:`);
+    add(`${separator}${JSON.stringify(key)}:`);
     visit(field, add);
-    between = ',';
+    separator = ',';
   }
   add('}');
 }

@@ -5,10 +5,10 @@
 /** C0 controls (including ESC), DEL, C1 controls, and bidirectional formatting characters. */
 const CONTROL = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
-export const clean = (text: string): string => text.replace(/[\r\n\t]+/g, ' ').replace(CONTROL, '\ufffd');
+export const sanitizeLine = (text: string): string => text.replace(/[\r\n\t]+/g, ' ').replace(CONTROL, '\ufffd');
 
 /**
  * Redacts long base64 strings, because even a partial ticket contains the swarm key. They are recognized by mixed case
  * plus digits, so hex hashes stay visible.
  */
-export const withoutKeys = (text: string): string => text.replace(/(?=[\w-]*[A-Z])(?=[\w-]*[a-z])(?=[\w-]*\d)[\w-]{60,}/g, '...');
+export const redactKeys = (text: string): string => text.replace(/(?=[\w-]*[A-Z])(?=[\w-]*[a-z])(?=[\w-]*\d)[\w-]{60,}/g, '...');

@@ -4,7 +4,7 @@
 
 import type { Clock, TimerEntry } from './clock.ts';
 
-export interface WheelItem {
+export interface TimerWheelItem {
   /** Infinity if no deadline is set. Set through `TimerWheel.schedule`. */
   dueMs: number;
   /** The tick whose slot holds this item, or 0 if none. */
@@ -22,7 +22,7 @@ interface Slot<Item> {
   readonly entry: TimerEntry;
 }
 
-export class Wheel<Item extends WheelItem> {
+export class TimerWheel<Item extends TimerWheelItem> {
   readonly #clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>;
   readonly #onDue: (item: Item, nowMs: number) => void;
   readonly #slots = new Map<number, Slot<Item>>();
@@ -33,7 +33,7 @@ export class Wheel<Item extends WheelItem> {
   }
 
   /** Schedules `onDue` for `dueMs`. Infinity cancels the deadline. */
-  wait(item: Item, dueMs: number): void {
+  schedule(item: Item, dueMs: number): void {
     item.dueMs = dueMs;
     if (dueMs === Number.POSITIVE_INFINITY) return;
     const tick = Math.max(1, Math.ceil(dueMs / TICK_MS));
@@ -56,7 +56,7 @@ export class Wheel<Item extends WheelItem> {
       if (item.dueMs <= nowMs) {
         item.dueMs = Number.POSITIVE_INFINITY;
         this.#onDue(item, nowMs);
-      } else this.wait(item, item.dueMs);
+      } else this.schedule(item, item.dueMs);
     }
   }
 

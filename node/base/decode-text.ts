@@ -26,7 +26,7 @@ const MAGIC: readonly (readonly [string, string])[] = [
 ];
 
 /** Number of bytes examined to distinguish UTF-16 from other data that contains zeros. */
-const LOOKED_AT = 4096;
+const SNIFF_BYTES = 4096;
 const SAMPLE_MAX = 30;
 
 /** Code page 850, which TextDecoder does not support. DOS_LETTERS maps the bytes from 0x80 upward. */
@@ -45,16 +45,16 @@ export const isEncoding = (label: string): boolean => {
   }
 };
 
-export function magicOf(bytes: Uint8Array): string | null {
+export function detectBinaryFormat(bytes: Uint8Array): string | null {
   const start = String.fromCharCode(...bytes.subarray(0, 16));
   return MAGIC.find(([magic]) => start.startsWith(magic))?.[1] ?? null;
 }
 
 /** Detects UTF-16 by its byte order mark or by the pattern of zero bytes. */
-function unicodeOf(bytes: Uint8Array): string | null {
+function detectUtf16(bytes: Uint8Array): string | null {
   if (bytes[0] === 0xff && bytes[1] === 0xfe) return 'utf-16le';
   if (bytes[0] === 0xfe && bytes[1] === 0xff) return 'utf-16be';
-  const size = Math.min(bytes.length, LOOKED_AT) & ~1;
+  const size = Math.min(bytes.length, SNIFF_BYTES) & ~1;
   const zeros = [0, 0];
   for (let at = 0; at < size; at++) if (bytes[at] === 0) zeros[at & 1]! += 1;
   const [even = 0, odd = 0] = zeros;
@@ -82,7 +82,7 @@ const FOREIGN = /[\u00c0-\u00ff]{3}/;
  * Sequences that indicate a wrong encoding: a symbol between letters (except apostrophes, dashes and l·l), an opening
  * quote or control character after a letter, accented capitals inside a word, or three accented letters in a row.
  */
-const ODD = new RegExp(
+const IMPLAUSIBLE = new RegExp(
   [
     /(?<=\p{L})(?!\u00b7[lL]|[\u2019\u2013\u2014\u2026])[^\0-\u007f\p{L}\p{M}\p{N}\s](?=\p{L})/u,
     /(?<=\p{L})[\u0080-\u009f\u201a\u201e\u02c6]/u,
@@ -98,16 +98,16 @@ const ODD = new RegExp(
 const WORDS_MAX = 2000;
 const LETTERS_MAX = 30;
 
-const isEdge = (byte: number): boolean => byte <= 0x20 || byte === 0x22 || byte === 0x2c || byte === 0x3b || byte === 0x7c;
+const isDelimiter = (byte: number): boolean => byte <= 0x20 || byte === 0x22 || byte === 0x2c || byte === 0x3b || byte === 0x7c;
 
-function markedWords(bytes: Uint8Array): string[] {
+function nonAsciiWords(bytes: Uint8Array): string[] {
   const words: string[] = [];
   for (let at = 0; at < bytes.length && words.length < WORDS_MAX; at++) {
     if (bytes[at]! < 0x80) continue;
     let from = at;
-    while (from > 0 && at - from < LETTERS_MAX && !isEdge(bytes[from - 1]!)) from -= 1;
+    while (from > 0 && at - from < LETTERS_MAX && !isDelimiter(bytes[from - 1]!)) from -= 1;
     let end = at;
-    while (end < bytes.length && end - at < LETTERS_MAX && !isEdge(bytes[end]!)) end += 1;
+    while (end < bytes.length && end - at < LETTERS_MAX && !isDelimiter(bytes[end]!)) end += 1;
     words.push(latin1(bytes.subarray(from, end)));
     at = end;
   }
@@ -118,21 +118,21 @@ function markedWords(bytes: Uint8Array): string[] {
  * Guesses a legacy encoding that programs in Western and Central Europe use without declaring it: Windows, classic Mac
  * OS, or Excel's "CSV (MS-DOS)". Returns the most plausible one, or null if none is plausible.
  */
-function legacyOf(bytes: Uint8Array): string | null {
-  const words = markedWords(bytes);
+function guessLegacyEncoding(bytes: Uint8Array): string | null {
+  const words = nonAsciiWords(bytes);
   const sample = Buffer.from(words.join(' '), 'latin1');
   const latin = decoded(sample, 'windows-1252') ?? '';
   const others = CENTRAL.test(latin) ? ['windows-1250'] : ['windows-1252', 'macintosh', DOS, 'windows-1250'];
-  const odds = others.map((encoding) => ({ encoding, odd: (decoded(sample, encoding) ?? '').match(ODD)?.length ?? 0 }));
+  const odds = others.map((encoding) => ({ encoding, odd: (decoded(sample, encoding) ?? '').match(IMPLAUSIBLE)?.length ?? 0 }));
   const best = odds.reduce((least, each) => (each.odd < least.odd ? each : least));
   return FOREIGN.test(latin) || 2 * best.odd >= words.length ? null : best.encoding;
 }
 
 /** Mojibake: a UTF-8 sequence decoded as windows-1252. */
-const MIXED = /\u00c3[^\0-\u007f\u00c0-\u00ff]/;
+const MOJIBAKE = /\u00c3[^\0-\u007f\u00c0-\u00ff]/;
 
 /** Strips leading byte order marks, of which there may be two, and a trailing MS-DOS Ctrl-Z. */
-function bare(text: string): string {
+function stripMarkers(text: string): string {
   const marks = /^\ufeff*/.exec(text)?.[0].length ?? 0;
   const end = /\u001a[\s\u001a]*$/.exec(text.slice(-SAMPLE_MAX))?.[0].length ?? 0;
   return marks + end === 0 ? text : text.slice(marks, text.length - end);
@@ -143,11 +143,11 @@ export interface Utf8Text {
   readonly guess: DecodedText['guess'];
 }
 
-const PIECE_BYTES = 65_536;
+const CHUNK_BYTES = 65_536;
 
 /** Like decodeText, but returns UTF-8 bytes and does not copy input that is already UTF-8. For large files. */
-export function utf8Of(bytes: Uint8Array, encoding?: string): Result<Utf8Text> {
-  if (encoding === undefined && magicOf(bytes) === null && unicodeOf(bytes) === null && isUtf8(bytes)) {
+export function toUtf8(bytes: Uint8Array, encoding?: string): Result<Utf8Text> {
+  if (encoding === undefined && detectBinaryFormat(bytes) === null && detectUtf16(bytes) === null && isUtf8(bytes)) {
     let start = 0;
     while (bytes[start] === 0xef && bytes[start + 1] === 0xbb && bytes[start + 2] === 0xbf) start += 3;
     const end = /\u001a[\s\u001a]*$/.exec(Buffer.from(bytes.subarray(-SAMPLE_MAX)).toString('latin1'))?.[0].length ?? 0;
@@ -161,7 +161,7 @@ export function utf8Of(bytes: Uint8Array, encoding?: string): Result<Utf8Text> {
 function isUtf8(bytes: Uint8Array): boolean {
   const decoder = new TextDecoder('utf-8', { fatal: true });
   try {
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES) decoder.decode(bytes.subarray(at, at + PIECE_BYTES), { stream: true });
+    for (let at = 0; at < bytes.length; at += CHUNK_BYTES) decoder.decode(bytes.subarray(at, at + CHUNK_BYTES), { stream: true });
     decoder.decode();
   } catch {
     return false;
@@ -178,18 +178,18 @@ const lineOf = (text: string, at: number): number => text.slice(0, at).split(/\r
 export function decodeText(bytes: Uint8Array, encoding?: string): Result<DecodedText> {
   const problem = (message: string, hint: string, line?: number): ReturnType<typeof fail> =>
     fail({ code: 'QUILT_NO_TEXT', message, hint, ...(line === undefined ? {} : { line, column: 1 }) });
-  const magic = magicOf(bytes);
+  const magic = detectBinaryFormat(bytes);
   if (magic !== null) return problem(`is ${magic}, not text`, 'save it as text in UTF-8');
-  const known = encoding ?? unicodeOf(bytes);
+  const known = encoding ?? detectUtf16(bytes);
   const text = decoded(bytes, known ?? 'utf-8');
   if (text?.includes('\0') === true) return problem('contains zero bytes, so it is not a text file', 'save it as text in UTF-8');
-  if (text !== null) return ok({ text: bare(text), guess: null });
+  if (text !== null) return ok({ text: stripMarkers(text), guess: null });
   if (known !== null) return problem(`is not valid ${known}`, 'save it as text in UTF-8');
   const latin = new TextDecoder('windows-1252').decode(bytes);
   const first = latin.search(/[^\0-\u007f]/);
   const line = lineOf(latin, first);
   if (latin.includes('\0')) return problem('contains zero bytes, so it is not a text file', 'save it as text in UTF-8');
-  if (MIXED.test(latin)) {
+  if (MOJIBAKE.test(latin)) {
     const lenient = new TextDecoder().decode(bytes);
     return problem(
       'is UTF-8, but this line contains invalid bytes',
@@ -197,10 +197,10 @@ export function decodeText(bytes: Uint8Array, encoding?: string): Result<Decoded
       lineOf(lenient, lenient.indexOf('\ufffd')),
     );
   }
-  const guessed = legacyOf(bytes);
+  const guessed = guessLegacyEncoding(bytes);
   if (guessed === null) return problem('is not UTF-8, and its encoding could not be detected', 'save it as UTF-8', line);
   const guess = decoded(bytes, guessed) ?? latin;
   const word = /[^\s,;:|"'\t]*$/.exec(guess.slice(0, first))?.[0] ?? '';
   const sample = `${word}${/^[^\s,;:|"'\t]*/.exec(guess.slice(first))?.[0] ?? ''}`.slice(0, SAMPLE_MAX);
-  return ok({ text: bare(guess), guess: { encoding: guessed, line, sample } });
+  return ok({ text: stripMarkers(guess), guess: { encoding: guessed, line, sample } });
 }

@@ -30,7 +30,7 @@ export function parseDuration(text: string): number | null {
 }
 
 /** Returns the error message for text that is not a valid duration. */
-export function durationComplaint(text: string): string {
+export function durationErrorMessage(text: string): string {
   const [, one, other] = /^\s*(\d+):(\d+)\s*$/.exec(text) ?? [];
   if (one !== undefined) return `${text.trim()} is ambiguous: write ${one}m${other}s or ${one}h${other}m`;
   return 'expected a duration such as 500ms, 2s or 1m30s';

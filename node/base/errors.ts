@@ -42,7 +42,7 @@ export const EXIT = {
 
 export type ExitName = keyof typeof EXIT;
 
-const EXIT_WORDS: Readonly<Record<ExitName, string>> = {
+const EXIT_DESCRIPTIONS: Readonly<Record<ExitName, string>> = {
   pass: 'pass',
   internalFault: 'internal error',
   abortedBySwarm: 'too many nodes lost',
@@ -62,5 +62,5 @@ const EXIT_WORDS: Readonly<Record<ExitName, string>> = {
 };
 
 /** A short description of an exit code. A stored run of a later release may have a name that is not known here. */
-export const exitWords = (exit: ExitName): string => EXIT_WORDS[exit] ?? exit;
+export const describeExit = (exit: ExitName): string => EXIT_DESCRIPTIONS[exit] ?? exit;
 export type ExitCode = (typeof EXIT)[ExitName];

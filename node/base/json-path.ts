@@ -26,7 +26,7 @@ export function parseJsonPath(text: string): JsonPath | undefined {
 }
 
 /** Returns the value at the path, or undefined. Negative indexes count from the end. */
-export function lookUp(value: unknown, path: JsonPath): unknown {
+export function getAtJsonPath(value: unknown, path: JsonPath): unknown {
   let at = value;
   for (const step of path) {
     if (at === null || typeof at !== 'object') return undefined;

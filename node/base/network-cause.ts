@@ -10,7 +10,7 @@ export interface NetworkCause {
 }
 
 /** The error caused by the `cut` fault. It is attributed to the target's side, because it simulates a network failure. */
-export const CUT = { side: 'target', cause: 'cut', example: 'an injected fault cut the connection' } as const;
+export const CONNECTION_CUT = { side: 'target', cause: 'cut', example: 'an injected fault cut the connection' } as const;
 
 const CAUSES: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connect-refused',
@@ -27,7 +27,7 @@ const CAUSES: Readonly<Record<string, string>> = {
   EHOSTUNREACH: 'unreachable',
   ENETUNREACH: 'unreachable',
   EHOSTDOWN: 'unreachable',
-  QUILT_CUT: CUT.cause,
+  QUILT_CUT: CONNECTION_CUT.cause,
   QUILT_PROXY: 'proxy-refused',
   ENOTFOUND: 'dns',
   EAI_AGAIN: 'dns',
@@ -59,10 +59,10 @@ export function networkCause(error: { readonly code?: unknown; readonly name?: s
 const withoutAdvice = (message: string): string => message.replace(/; if the root CA is installed locally.*/, '');
 
 /** Returns the system's error message without the trailing address, which the caller already shows. */
-export function networkDetail(error: { readonly code?: unknown; readonly message?: string }, place: string): string {
-  const whole = withoutAdvice(error.message ?? '');
-  const said = whole.endsWith(` ${place}`) ? whole.slice(0, -place.length - 1) : whole;
-  return said || (typeof error.code === 'string' ? error.code : 'no reason given');
+export function networkDetail(error: { readonly code?: unknown; readonly message?: string }, address: string): string {
+  const fullMessage = withoutAdvice(error.message ?? '');
+  const detail = fullMessage.endsWith(` ${address}`) ? fullMessage.slice(0, -address.length - 1) : fullMessage;
+  return detail || (typeof error.code === 'string' ? error.code : 'no reason given');
 }
 
 /** Codes of the two TLS failures that trusting the certificate does not fix. */

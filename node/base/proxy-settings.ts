@@ -8,7 +8,7 @@ export interface ProxySettings {
   readonly no_proxy: string;
 }
 
-const NEVER = ['localhost', '127.0.0.1', '::1', '[::1]', '169.254.169.254', '169.254.170.2', 'metadata.google.internal'];
+const ALWAYS_DIRECT = ['localhost', '127.0.0.1', '::1', '[::1]', '169.254.169.254', '169.254.170.2', 'metadata.google.internal'];
 
 /** Returns null if no proxy is configured. */
 export function proxySettings(environment: (name: string) => string | undefined): ProxySettings | null {
@@ -18,10 +18,10 @@ export function proxySettings(environment: (name: string) => string | undefined)
   return {
     ...(http === undefined ? {} : { http_proxy: http }),
     ...(https === undefined ? {} : { https_proxy: https }),
-    no_proxy: [...(read('no_proxy') ?? '').split(/[\s,]+/).flatMap(withHostsBelow), ...NEVER].join(','),
+    no_proxy: [...(read('no_proxy') ?? '').split(/[\s,]+/).flatMap(withSubdomains), ...ALWAYS_DIRECT].join(','),
   };
 }
 
 /** Makes a domain also match its subdomains, as other command-line tools do. */
-const withHostsBelow = (name: string): string[] =>
+const withSubdomains = (name: string): string[] =>
   name === '' ? [] : /^[a-z]/i.test(name) && name.includes('.') ? [name, `.${name}`] : [name];

@@ -1,7 +1,7 @@
 // Computes how long to wait before a retry: exponential backoff, with or without jitter, and the Retry-After header.
 // The caller supplies the clock and the random number, and decides how many attempts to make.
 
-export interface RetryInit {
+export interface BackoffOptions {
   readonly firstMs: number;
   readonly maxMs: number;
 }
@@ -15,8 +15,8 @@ export const exponentialBackoffMs = (firstMs: number, retries: number, maxMs = N
  * [0, 1]. Half of each delay is random, so that nodes or calls that failed together do not retry together. A random
  * number of 1 gives the full delay.
  */
-export const retryWaits =
-  ({ firstMs, maxMs }: RetryInit) =>
+export const exponentialBackoff =
+  ({ firstMs, maxMs }: BackoffOptions) =>
   (failures: number, random: number): number =>
     exponentialBackoffMs(firstMs, failures - 1, maxMs) * (0.5 + random / 2);
 

@@ -7,7 +7,7 @@ const SECRET_LENGTH_MIN = 6;
 
 export const isSecretName = (name: string): boolean => SECRET_NAME.test(name);
 
-export const secretsAmong = (variables: Readonly<Record<string, string>>): string[] =>
+export const secretValuesOf = (variables: Readonly<Record<string, string>>): string[] =>
   Object.entries(variables)
     .filter(([name, value]) => SECRET_NAME.test(name) && value.length >= SECRET_LENGTH_MIN)
     .flatMap(([, value]) => [value, encodeURIComponent(value.toWellFormed())]);

@@ -1,6 +1,6 @@
 // Formats arguments as a shell command line, so that an action in the web console can be repeated in a terminal. Any
 // argument with shell metacharacters is quoted, because names may be malicious and the line is meant to be copied.
 
-const shellWord = (text: string): string => (/^[\w./:=@%+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
+const quoteArgument = (text: string): string => (/^[\w./:=@%+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
-export const words = (...all: readonly string[]): string => all.map(shellWord).join(' ');
+export const shellJoin = (...all: readonly string[]): string => all.map(quoteArgument).join(' ');

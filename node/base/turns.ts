@@ -1,11 +1,11 @@
 // Limits the concurrency of asynchronous work, such as calls to a rate-limited API. Tasks start in submission order, as
 // soon as fewer than `limit` are running.
 
-export function takeTurns(most: number): <T>(work: () => Promise<T>) => Promise<T> {
+export function limitConcurrency(limit: number): <T>(work: () => Promise<T>) => Promise<T> {
   const waiting: Array<() => void> = [];
   let running = 0;
   return async (work) => {
-    if (running === most) await new Promise<void>((start) => waiting.push(start));
+    if (running === limit) await new Promise<void>((start) => waiting.push(start));
     else running += 1;
     try {
       return await work();

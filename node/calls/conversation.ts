@@ -9,7 +9,7 @@ import type { Template } from '../plan/template.ts';
 import { UNANSWERED } from '../report/builtin-metrics.ts';
 import type { CallSeries } from './metrics.ts';
 import type { CallBehavior, CallStep } from './options.ts';
-import { silenceOf, tell, textOf, UNANSWERED_MS } from './telling.ts';
+import { describeSilence, renderOrReport, reportCallError, UNANSWERED_MS } from './telling.ts';
 import type { Call, CallFailure, CallListener } from './types.ts';
 
 /** State shared by the participants of a group. */
@@ -20,7 +20,7 @@ export interface CallGroup<C extends Call> {
 }
 
 /** How a call ended. A `failed` outcome has already been reported through the endpoint context. */
-export type ConversationEnd =
+export type CallOutcome =
   /** Ended as planned, or by the peer when the scenario allows that. */
   | { readonly kind: 'left' | 'hung-up' }
   | { readonly kind: 'rejoin'; readonly waitMs: number }
@@ -32,43 +32,43 @@ export type ConversationEnd =
  */
 const REQUEST_MS_MAX = 40_000;
 /** How long a rejoining participant waits for the peer to confirm the hang-up. Media that is still in flight is accepted meanwhile. */
-const GOODBYE_MS = 1_000;
+const HANG_UP_WAIT_MS = 1_000;
 /** Duration of a DTMF digit sent through signaling, including the pause after it. */
-const KEY_MS = 250;
+const DTMF_DIGIT_MS = 250;
 
 export class Conversation<C extends Call> implements CallListener {
   readonly #group: CallGroup<C>;
   readonly #context: EndpointContext;
   readonly #call: C;
-  readonly #onEnd: (end: ConversationEnd) => void;
+  readonly #onEnd: (end: CallOutcome) => void;
   /** Fires when the current step ends or its request times out. */
   #timer: TimerEntry | null = null;
-  #watch: TimerEntry | null = null;
+  #mediaTimer: TimerEntry | null = null;
   #answerTimer: TimerEntry | null = null;
   /** Sequence number of step requests, so that a late response to an abandoned request is ignored. */
   #requests = 0;
   #step = 0;
   #answeredMs = Number.NaN;
-  readonly #beganMs: number;
-  #isUnderWay = false;
+  readonly #startedMs: number;
+  #isProceeding = false;
   #hasRung = false;
   #isOpened = false;
   /** State of the PIN during early media. A PIN that could not be sent before the answer is sent after it. */
   #earlyPin: 'none' | 'due' | 'pressed' = 'none';
   #received = 0;
   /** The outcome to report when the call is over. It is set by the code that hangs up. */
-  #end: ConversationEnd | null = null;
+  #outcome: CallOutcome | null = null;
   #isOver = false;
 
   /** Takes a call that has just been placed or received. */
-  constructor(group: CallGroup<C>, context: EndpointContext, call: C, onEnd: (end: ConversationEnd) => void) {
+  constructor(group: CallGroup<C>, context: EndpointContext, call: C, onEnd: (end: CallOutcome) => void) {
     this.#group = group;
     this.#context = context;
     this.#call = call;
     this.#onEnd = onEnd;
     const { series, clock, behavior } = group;
     const { answerTimeout } = behavior.options;
-    this.#beganMs = clock.nowMs();
+    this.#startedMs = clock.nowMs();
     call.listen(this);
     (call.direction === 'out' ? series.callsOut : series.callsIn).add(1);
     if (call.direction === 'in') return;
@@ -79,19 +79,19 @@ export class Conversation<C extends Call> implements CallListener {
   }
 
   /** Hangs up. `onEnd` is called once the peer has responded. */
-  leave(end: ConversationEnd = { kind: 'left' }): void {
+  leave(end: CallOutcome = { kind: 'left' }): void {
     if (this.#isOver) return;
-    this.#end ??= end;
+    this.#outcome ??= end;
     this.#stopTimers();
     this.#hangUp();
-    if (end.kind === 'rejoin') this.#after(GOODBYE_MS, () => this.#over());
+    if (end.kind === 'rejoin') this.#after(HANG_UP_WAIT_MS, () => this.#finish());
   }
 
   /** Hangs up without waiting for the peer. */
   abandon(): void {
     if (this.#isOver) return;
     this.leave();
-    this.#over();
+    this.#finish();
   }
 
   /** Stops media first, because packets that arrive after the peer has confirmed the hang-up belong to no call. */
@@ -100,28 +100,29 @@ export class Conversation<C extends Call> implements CallListener {
     this.#call.hangUp();
   }
 
-  underWay(): void {
-    this.#isUnderWay = true;
+  proceeding(): void {
+    this.#isProceeding = true;
   }
 
   /** Only the first ringing indication is measured, even if the call forks to several phones. */
   ringing(responseMs: number): void {
-    this.#isUnderWay = true;
+    this.#isProceeding = true;
     if (this.#isOver || this.#hasRung) return;
     this.#hasRung = true;
     this.#group.series.ringing.record(responseMs);
   }
 
-  early(atMs: number, responseMs: number): void {
-    if (this.#end !== null || this.#isOver) return;
+  earlyMedia(atMs: number, responseMs: number): void {
+    if (this.#outcome !== null || this.#isOver) return;
     const dueMs = atMs - responseMs;
     this.#call.media.start(atMs, (firstMs) => this.#group.series.earlyMedia.record(firstMs - dueMs));
     const { pin } = this.#group.behavior;
     if (pin?.isEarly !== true || this.#earlyPin !== 'none') return;
     this.#earlyPin = 'due';
     this.#after(pin.afterMs, () => {
-      const digits = textOf(pin.digits, this.#context);
-      if (digits === null || this.#call.media.press(digits) !== null || this.#call.maybeKeyEarly?.(digits)) this.#earlyPin = 'pressed';
+      const digits = renderOrReport(pin.digits, this.#context);
+      if (digits === null || this.#call.media.sendDtmf(digits) !== null || this.#call.trySendEarlyDigits?.(digits))
+        this.#earlyPin = 'pressed';
     });
   }
 
@@ -129,7 +130,7 @@ export class Conversation<C extends Call> implements CallListener {
     if (this.#isOver) return;
     const { series, clock, behavior } = this.#group;
     if (this.#answerTimer !== null) clock.cancel(this.#answerTimer);
-    if (this.#end !== null) return this.#hangUp();
+    if (this.#outcome !== null) return this.#hangUp();
     this.#answeredMs = atMs;
     this.#received = this.#call.media.packetsReceived();
     series.callsActive.add(1);
@@ -138,7 +139,7 @@ export class Conversation<C extends Call> implements CallListener {
   }
 
   opened(atMs: number): void {
-    if (this.#end !== null || this.#isOver) return;
+    if (this.#outcome !== null || this.#isOver) return;
     const { media } = this.#call;
     const { options, pin } = this.#group.behavior;
     this.#isOpened = true;
@@ -146,50 +147,50 @@ export class Conversation<C extends Call> implements CallListener {
       if (options.joinedWhen === 'media') this.#join();
     });
     if (options.joinedWhen === 'answered' || !media.expectsPackets()) this.#join();
-    if (pin === null || this.#earlyPin === 'pressed') this.#act();
-    else this.#after(pin.afterMs, () => this.#press(pin.digits));
+    if (pin === null || this.#earlyPin === 'pressed') this.#nextStep();
+    else this.#after(pin.afterMs, () => this.#sendDigits(pin.digits));
   }
 
   #join(): void {
     this.#context.joined();
-    if (this.#end === null) this.#context.session?.('up');
+    if (this.#outcome === null) this.#context.session?.('up');
   }
 
-  useless(cause: string, detail: string): void {
+  unusable(cause: string, detail: string): void {
     if (this.#isOver) return;
     this.#fail(cause, detail);
     this.#stopTimers();
     this.#hangUp();
   }
 
-  refused(cause: string, detail: string): void {
-    if (!this.#isOver) tell({ cause, detail, side: 'target' }, this.#group.series, this.#context);
+  requestRejected(cause: string, detail: string): void {
+    if (!this.#isOver) reportCallError({ cause, detail, side: 'target' }, this.#group.series, this.#context);
   }
 
-  withdrawn(): void {
+  canceled(): void {
     if (this.#isOver) return;
-    this.#end ??= { kind: 'hung-up' };
-    this.#over();
+    this.#outcome ??= { kind: 'hung-up' };
+    this.#finish();
   }
 
-  goodbyeLost(detail: string): void {
-    tell({ cause: 'goodbye-lost', detail, side: 'target' }, this.#group.series, this.#context);
+  hangUpUnanswered(detail: string): void {
+    reportCallError({ cause: 'goodbye-lost', detail, side: 'target' }, this.#group.series, this.#context);
   }
 
   failed(failure: CallFailure): void {
     if (this.#isOver) return;
     this.#fail(failure.cause, failure.detail, failure);
-    this.#over();
+    this.#finish();
   }
 
   ended(by: string, detail: string): void {
     if (this.#isOver) return;
-    if (this.#end === null) {
+    if (this.#outcome === null) {
       const { peerHangUp = this.#call.direction === 'in' ? 'normal' : 'failure' } = this.#group.behavior.options;
-      if (by === 'remote' && peerHangUp === 'normal') this.#end = { kind: 'hung-up' };
+      if (by === 'remote' && peerHangUp === 'normal') this.#outcome = { kind: 'hung-up' };
       else this.#fail(by === 'remote' ? 'dropped' : `ended-${by}`, detail);
     }
-    this.#over();
+    this.#finish();
   }
 
   /**
@@ -201,14 +202,14 @@ export class Conversation<C extends Call> implements CallListener {
     const { media } = this.#call;
     // A hold may end just before the next check.
     const wasExpecting = media.expectsPackets();
-    this.#watch = clock.at(clock.nowMs() + withinMs, () => {
+    this.#mediaTimer = clock.at(clock.nowMs() + withinMs, () => {
       const received = media.packetsReceived();
       if (wasExpecting && media.expectsPackets() && received === this.#received) {
         // The call was alive two checks ago, so any earlier silence was a pause and not part of the outage.
         media.markLost(2 * withinMs);
         this.#fail(
           cause,
-          silenceOf(withinMs, this.#isOpened ? media.silenceClue() : 'the call was answered, but signaling has not opened the media'),
+          describeSilence(withinMs, this.#isOpened ? media.silenceHint() : 'the call was answered, but signaling has not opened the media'),
         );
         return this.#hangUp();
       }
@@ -217,7 +218,7 @@ export class Conversation<C extends Call> implements CallListener {
     });
   }
 
-  #act(): void {
+  #nextStep(): void {
     const { steps, options } = this.#group.behavior;
     if (this.#step >= steps.length) {
       if (!options.repeat) return;
@@ -231,72 +232,74 @@ export class Conversation<C extends Call> implements CallListener {
     const { float } = this.#context.rng;
     switch (step.kind) {
       case 'talk':
-        return this.#after(drawThinkMs(step.think, float), () => this.#act());
+        return this.#after(drawThinkMs(step.think, float), () => this.#nextStep());
       case 'mute':
         call.media.setMuted(true);
         return this.#after(drawThinkMs(step.think, float), () => {
           call.media.setMuted(false);
-          this.#act();
+          this.#nextStep();
         });
       case 'hold':
-        return this.#during(drawThinkMs(step.think, float), (isOn, done) => call.hold(isOn, done));
+        return this.#toggleFor(drawThinkMs(step.think, float), (isOn, done) => call.hold(isOn, done));
       case 'dtmf':
-        return this.#press(step.digits);
+        return this.#sendDigits(step.digits);
       case 'rejoin':
         return this.leave({ kind: 'rejoin', waitMs: drawThinkMs(step.think, float) });
       case 'leave':
         return this.leave();
       case 'own': {
         const { own } = step;
-        if ('turn' in own) return this.#during(drawThinkMs(own.think, float), (isOn, done) => own.turn(call, isOn, done));
+        if ('toggle' in own) return this.#toggleFor(drawThinkMs(own.think, float), (isOn, done) => own.toggle(call, isOn, done));
         const { text, perform } = own;
-        const rendered = text === null ? '' : textOf(text, this.#context);
+        const rendered = text === null ? '' : renderOrReport(text, this.#context);
         if (rendered !== null)
           perform(
             call,
             rendered,
-            this.#awaiting(() => this.#act()),
+            this.#awaitRequest(() => this.#nextStep()),
           );
       }
     }
   }
 
   /** Enters a state that needs the peer's agreement, stays in it for `ms`, and then asks to leave it. */
-  #during(ms: number, turn: (isOn: boolean, done: () => void) => void): void {
+  #toggleFor(ms: number, turn: (isOn: boolean, done: () => void) => void): void {
     const end = (): void =>
       turn(
         false,
-        this.#awaiting(() => this.#act()),
+        this.#awaitRequest(() => this.#nextStep()),
       );
     turn(
       true,
-      this.#awaiting(() => this.#after(ms, end)),
+      this.#awaitRequest(() => this.#after(ms, end)),
     );
   }
 
-  #press(template: Template): void {
-    const digits = textOf(template, this.#context);
+  #sendDigits(template: Template): void {
+    const digits = renderOrReport(template, this.#context);
     if (digits === null) return;
-    const endMs = this.#call.media.press(digits);
-    if (endMs !== null) this.#after(endMs - this.#group.clock.nowMs(), () => this.#act());
-    else this.#pressBySignalling(digits, 0);
+    const endMs = this.#call.media.sendDtmf(digits);
+    if (endMs !== null) this.#after(endMs - this.#group.clock.nowMs(), () => this.#nextStep());
+    else this.#sendDigitsBySignaling(digits, 0);
   }
 
   /** Sends the digits one at a time, each after the previous one is acknowledged. */
-  #pressBySignalling(digits: string, index: number): void {
+  #sendDigitsBySignaling(digits: string, index: number): void {
     const digit = digits[index];
     // Yields through the clock, so that a repeated step with no digits cannot block the event loop.
-    if (digit === undefined) return this.#after(0, () => this.#act());
+    if (digit === undefined) return this.#after(0, () => this.#nextStep());
     const { clock } = this.#group;
     const pressedMs = clock.nowMs();
-    this.#call.key(
+    this.#call.sendDigit(
       digit,
-      this.#awaiting(() => this.#after(pressedMs + KEY_MS - clock.nowMs(), () => this.#pressBySignalling(digits, index + 1))),
+      this.#awaitRequest(() =>
+        this.#after(pressedMs + DTMF_DIGIT_MS - clock.nowMs(), () => this.#sendDigitsBySignaling(digits, index + 1)),
+      ),
     );
   }
 
   /** Returns the callback that signaling invokes when the current step's request completes. */
-  #awaiting(then: () => void): () => void {
+  #awaitRequest(then: () => void): () => void {
     const request = ++this.#requests;
     const go = (): void => {
       if (request !== this.#requests) return;
@@ -312,15 +315,15 @@ export class Conversation<C extends Call> implements CallListener {
   #fail(
     cause: string,
     detail: string,
-    { side, fields, retryAfterMs }: Pick<CallFailure, 'side' | 'fields' | 'retryAfterMs'> = OF_THE_CALL,
+    { side, fields, retryAfterMs }: Pick<CallFailure, 'side' | 'fields' | 'retryAfterMs'> = TARGET_FAILURE_DEFAULTS,
   ): void {
-    if (this.#end !== null) return;
-    this.#end = { kind: 'failed', retryAfterMs };
+    if (this.#outcome !== null) return;
+    this.#outcome = { kind: 'failed', retryAfterMs };
     this.#context.session?.(side === 'target' ? 'lost' : 'over');
-    tell({ cause, detail, fields, side }, this.#group.series, this.#context);
+    reportCallError({ cause, detail, fields, side }, this.#group.series, this.#context);
   }
 
-  #over(): void {
+  #finish(): void {
     // A hang-up may end the call synchronously, in which case this method is entered twice.
     if (this.#isOver) return;
     this.#isOver = true;
@@ -331,13 +334,13 @@ export class Conversation<C extends Call> implements CallListener {
       series.callsActive.add(-1);
       series.callDuration.record(clock.nowMs() - this.#answeredMs);
     }
-    const isUnanswered = Number.isNaN(this.#answeredMs) && this.#end?.kind !== 'failed';
-    const waitedMs = clock.nowMs() - this.#beganMs;
-    if (isUnanswered && this.#call.direction === 'out' && !this.#isUnderWay && waitedMs > UNANSWERED_MS) {
-      this.#end = null;
+    const isUnanswered = Number.isNaN(this.#answeredMs) && this.#outcome?.kind !== 'failed';
+    const waitedMs = clock.nowMs() - this.#startedMs;
+    if (isUnanswered && this.#call.direction === 'out' && !this.#isProceeding && waitedMs > UNANSWERED_MS) {
+      this.#outcome = null;
       this.#fail(UNANSWERED, `no response of any kind within ${Math.round(waitedMs)} ms`);
     }
-    const end = this.#end ?? { kind: 'left' };
+    const end = this.#outcome ?? { kind: 'left' };
     // A call that is left while ringing, or before its media opens, counts as neither successful nor failed.
     const isUndecided = isUnanswered || (this.#call.direction === 'out' && !this.#isOpened);
     if (end.kind !== 'failed' && isUndecided) series.unanswered.add(1);
@@ -354,9 +357,9 @@ export class Conversation<C extends Call> implements CallListener {
   }
 
   #stopTimers(): void {
-    for (const entry of [this.#timer, this.#watch, this.#answerTimer]) if (entry !== null) this.#group.clock.cancel(entry);
+    for (const entry of [this.#timer, this.#mediaTimer, this.#answerTimer]) if (entry !== null) this.#group.clock.cancel(entry);
     this.#requests++;
   }
 }
 
-const OF_THE_CALL = { side: 'target', retryAfterMs: null } as const;
+const TARGET_FAILURE_DEFAULTS = { side: 'target', retryAfterMs: null } as const;

@@ -12,14 +12,14 @@ import type { MediaEngine, MediaPort, MediaPortInit, MediaSeries } from '../medi
 import { localAddressToward } from '../media/local-address.ts';
 import { createMediaSeries } from '../media/metrics.ts';
 import { acquireEngine } from '../media/shared-engine.ts';
-import { codecsOf, type ScriptChoice, scriptChoice } from '../media/stream-scripts.ts';
-import { MEDIA_KINDS, type MediaKind, type Streams } from './media-options.ts';
+import { codecsOf, createScriptSelector, type ScriptSelector } from '../media/stream-scripts.ts';
+import { type CallStreamOptions, MEDIA_KINDS, type MediaKind } from './media-options.ts';
 
 /** A group's codecs, packet scripts and series for one media kind. */
-export interface KindMedia {
+export interface MediaKindResources {
   /** In order of preference. */
   readonly codecs: ReturnType<typeof codecsOf>;
-  readonly scriptFor: ScriptChoice;
+  readonly scriptFor: ScriptSelector;
   readonly series: MediaSeries;
 }
 
@@ -38,9 +38,9 @@ export interface MediaGroup {
   readonly random: () => number;
   /** Local address on the route to the server. Media uses it too. */
   readonly host: string;
-  readonly audio: KindMedia | null;
-  readonly video: KindMedia | null;
-  readonly content: KindMedia | null;
+  readonly audio: MediaKindResources | null;
+  readonly video: MediaKindResources | null;
+  readonly content: MediaKindResources | null;
   /** Throws if the URL is not an allowed target of the run. */
   readonly admitTarget: (url: string) => void;
   /** Opens the ports of one participant. The caller must close them. */
@@ -54,24 +54,24 @@ export interface MediaGroupInit {
   readonly server: { readonly host: string; readonly port: number };
   /** RTCP on the RTP port (RFC 5761). */
   readonly isMuxed: boolean;
-  readonly media: Streams & { readonly ports: 'shared' | 'own' };
+  readonly media: CallStreamOptions & { readonly ports: 'shared' | 'own' };
 }
 
 /** Resolves a hostname to an IP address. An IP literal is returned unchanged. */
-export const addressOf = async (host: string): Promise<string> => (isIP(host) === 0 ? (await lookup(host)).address : host);
+export const resolveHost = async (host: string): Promise<string> => (isIP(host) === 0 ? (await lookup(host)).address : host);
 
 /** Creates the group's media resources. Rejects with a network error, or with a descriptive error if a media file cannot be played. */
 export async function prepareMedia(context: GroupContext<unknown>, init: MediaGroupInit): Promise<MediaGroup> {
   const { clock, health, admitTarget } = context;
   const { server, isMuxed, media } = init;
-  const host = await localAddressToward(await addressOf(server.host), server.port);
+  const host = await localAddressToward(await resolveHost(server.host), server.port);
   // Seeded with the time and the process ID, so that two workers on a node draw different values.
   const random = createRng(Math.floor(clock.nowMs() * 1000) ^ process.pid).float;
   const { engine, release } = await acquireEngine({ nowMs: clock.nowMs, random, health }, clock);
   try {
-    const audio = kindOf('audio', context, init);
-    const video = kindOf('video', context, init);
-    const content = kindOf('content', context, init);
+    const audio = createKindResources('audio', context, init);
+    const video = createKindResources('video', context, init);
+    const content = createKindResources('content', context, init);
     const open = (): Promise<MediaPorts> => openPorts(engine, { host, isMuxed }, media);
     const shared = media.ports === 'shared' ? await open() : null;
     const borrowed = shared === null ? null : { ...shared, close: () => {} };
@@ -96,20 +96,24 @@ export async function prepareMedia(context: GroupContext<unknown>, init: MediaGr
   }
 }
 
-function kindOf(kind: MediaKind, { recorder, scenarioFolder }: GroupContext<unknown>, { prefix, media }: MediaGroupInit): KindMedia | null {
-  const written = media[kind] ?? false;
-  if (written === false) return null;
-  const scriptFor = scriptChoice(written, (path) => readFileSync(join(scenarioFolder, path)));
+function createKindResources(
+  kind: MediaKind,
+  { recorder, scenarioFolder }: GroupContext<unknown>,
+  { prefix, media }: MediaGroupInit,
+): MediaKindResources | null {
+  const configured = media[kind] ?? false;
+  if (configured === false) return null;
+  const scriptFor = createScriptSelector(configured, (path) => readFileSync(join(scenarioFolder, path)));
   const series = createMediaSeries(recorder, prefix, kind);
   // Gaps and bitrate are not measured for content: a slide can be static for minutes, and the channel may stay open
   // with no presenter.
   const pauses = kind === 'content' ? { gapMs: UNMEASURED, bitrateShare: UNMEASURED } : {};
-  return { codecs: codecsOf(written), scriptFor, series: { ...series, ...pauses } };
+  return { codecs: codecsOf(configured), scriptFor, series: { ...series, ...pauses } };
 }
 
 const UNMEASURED = { record: (): void => {} };
 
-async function openPorts(engine: MediaEngine, at: MediaPortInit, streams: Streams): Promise<MediaPorts> {
+async function openPorts(engine: MediaEngine, at: MediaPortInit, streams: CallStreamOptions): Promise<MediaPorts> {
   const ports: Record<MediaKind, MediaPort | null> = { audio: null, video: null, content: null };
   const close = (): void => {
     for (const kind of MEDIA_KINDS) ports[kind]?.close();

@@ -3,34 +3,34 @@
 
 import { z } from 'zod';
 import type { Problem } from '../base/errors.ts';
-import { audioShape, type StreamOptions, videoShape } from '../media/stream-options.ts';
-import { checkStreamFiles, type MediaFacts, streamBitsPerSecond, streamPacketsPerSecond } from '../media/stream-scripts.ts';
-import { durationShape } from '../plan/option-shapes.ts';
+import { audioSchema, type StreamOptions, videoSchema } from '../media/stream-options.ts';
+import { checkStreamFiles, type MediaFileAccess, streamBitsPerSecond, streamPacketsPerSecond } from '../media/stream-scripts.ts';
+import { durationSchema } from '../plan/option-shapes.ts';
 
 export const callMediaOptions = {
-  audio: audioShape.default('audio-80k'),
-  video: videoShape.default(false),
+  audio: audioSchema.default('audio-80k'),
+  video: videoSchema.default(false),
   ports: z
     .enum(['shared', 'own'])
     .default('shared')
     .describe('Use one local port for all endpoints of a worker (shared), or a port pair per endpoint (own).'),
-  firstPacketWithin: durationShape
+  firstPacketWithin: durationSchema
     .default(5000)
     .describe('The call fails with media-silent if no packet arrives within this time after the answer.'),
-  silenceMax: durationShape.default(10_000).describe('The call fails with media-lost if no packet arrives for this long during the call.'),
+  silenceMax: durationSchema.default(10_000).describe('The call fails with media-lost if no packet arrives for this long during the call.'),
 };
 
 /** `content` is a presentation stream alongside the camera video. It can start and stop during a call. */
 export const MEDIA_KINDS = ['audio', 'video', 'content'] as const;
 export type MediaKind = (typeof MEDIA_KINDS)[number];
 
-export interface Streams {
+export interface CallStreamOptions {
   readonly audio: StreamOptions;
   readonly video: StreamOptions;
   readonly content?: StreamOptions;
 }
 
-export function checkCallMedia(media: Streams, facts: MediaFacts, code: Problem['code']): Problem[] {
+export function checkCallMedia(media: CallStreamOptions, facts: MediaFileAccess, code: Problem['code']): Problem[] {
   const problems: Problem[] = [];
   if (media.audio === false && media.video === false) {
     const hint = 'omit audio to use the default';
@@ -47,13 +47,13 @@ export function checkCallMedia(media: Streams, facts: MediaFacts, code: Problem[
 const MILLICORES_PER_PACKET = 0.009;
 const MILLICORES_IDLE = 0.05;
 /** Estimate for signaling, which sends about a kilobyte occasionally. */
-const SIGNALLING_BPS = 1000;
+const SIGNALING_BPS = 1000;
 
 /** Estimates the CPU cost of one participant whose media runs on the packet engine. */
-export function callMillicores({ audio, video, content = false }: Streams): number {
+export function callMillicores({ audio, video, content = false }: CallStreamOptions): number {
   const packets = streamPacketsPerSecond(audio) + streamPacketsPerSecond(video) + streamPacketsPerSecond(content);
   return MILLICORES_IDLE + packets * MILLICORES_PER_PACKET;
 }
 
-export const callUplinkBps = ({ audio, video, content = false }: Streams): number =>
-  streamBitsPerSecond(audio) + streamBitsPerSecond(video) + streamBitsPerSecond(content) + SIGNALLING_BPS;
+export const callUplinkBps = ({ audio, video, content = false }: CallStreamOptions): number =>
+  streamBitsPerSecond(audio) + streamBitsPerSecond(video) + streamBitsPerSecond(content) + SIGNALING_BPS;

@@ -6,7 +6,7 @@
 import type { MetricDeclaration, Recorder } from '../report/stats-types.ts';
 
 /** Protocol-specific names of call events. `answer` and `ringing` follow the word "until" in help texts. */
-export interface CallWords {
+export interface CallEventNames {
   readonly answer: string;
   readonly ringing: string;
   /** Usual name of the request that starts a call. */
@@ -14,7 +14,7 @@ export interface CallWords {
 }
 
 /** Declares the call metrics. `prefix` starts every metric name. */
-export function callMetrics(prefix: string, { answer, ringing, request }: CallWords): MetricDeclaration[] {
+export function callMetrics(prefix: string, { answer, ringing, request }: CallEventNames): MetricDeclaration[] {
   return [
     { name: `${prefix}_calls`, kind: 'counter', unit: 'count', help: 'calls started, incoming and outgoing', tags: ['direction'] },
     {
@@ -63,7 +63,7 @@ export function callMetrics(prefix: string, { answer, ringing, request }: CallWo
 }
 
 /** Declares the metrics of an endpoint type that registers. */
-export const registerMetrics = (prefix: string, { answer, request }: Omit<CallWords, 'ringing'>): MetricDeclaration[] => [
+export const registerMetrics = (prefix: string, { answer, request }: Omit<CallEventNames, 'ringing'>): MetricDeclaration[] => [
   {
     name: `${prefix}_register_duration`,
     kind: 'trend',
@@ -172,7 +172,7 @@ export const createRequestSeries = (recorder: Recorder, prefix: string): Request
 });
 
 /** Adds a count from a signaling stack to the matching series. */
-export function countOfStack(series: CallSeries & RequestSeries, kind: string, count: number): void {
+export function recordStackCount(series: CallSeries & RequestSeries, kind: string, count: number): void {
   if (kind === 'retransmission-sent') series.retransmissions.add(count);
   else series.unexpected(kind, count);
 }

@@ -1,7 +1,7 @@
 // Adapts the options of a SIP or H.323 endpoint for `run --once`.
 
 import type { OncePlan } from '../endpoints/endpoint.ts';
-import type { Think } from '../plan/option-shapes.ts';
+import type { ThinkTime } from '../plan/option-shapes.ts';
 import { fixedWait, shortWait } from '../plan/short-waits.ts';
 import type { CallOptions } from './options.ts';
 
@@ -14,7 +14,7 @@ interface CallerOptions extends CallOptions {
 /** A SIP transaction times out after 32 s (RFC 3261, 17.1.2.2); RAS gives up sooner. */
 const REGISTRATION_MS_MAX = 32_000;
 
-const isThink = (value: unknown): value is Think => typeof value === 'object' && value !== null && 'distribution' in value;
+const isThink = (value: unknown): value is ThinkTime => typeof value === 'object' && value !== null && 'distribution' in value;
 
 const shortStep = (step: object): object =>
   Object.fromEntries(Object.entries(step).map(([action, value]) => [action, isThink(value) ? shortWait(value) : value]));

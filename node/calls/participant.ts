@@ -5,34 +5,34 @@
 import { networkCause } from '../base/network-cause.ts';
 import type { Endpoint, EndpointContext } from '../endpoints/endpoint.ts';
 import { drawThinkMs } from '../plan/option-shapes.ts';
-import { type CallGroup, Conversation, type ConversationEnd } from './conversation.ts';
-import { tell } from './telling.ts';
-import type { Call, CallTaker, IncomingCall, Signalling } from './types.ts';
+import { type CallGroup, type CallOutcome, Conversation } from './conversation.ts';
+import { reportCallError } from './telling.ts';
+import type { Call, CallSignaling, IncomingCall, IncomingCallHandler } from './types.ts';
 
 /** Fractions of the grace period allowed for hanging up and for unregistering afterwards. */
-const HANG_UP_SHARE = 0.6;
-const UNREGISTER_SHARE = 0.3;
+const HANG_UP_GRACE_FRACTION = 0.6;
+const UNREGISTER_GRACE_FRACTION = 0.3;
 /** Minimum delay between calls, regardless of the scenario, so that a peer that rejects immediately is not called in a tight loop. */
 const REDIAL_MS_MIN = 10;
 
-export class Participant<C extends Call> implements Endpoint, CallTaker<C> {
+export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHandler<C> {
   readonly #group: CallGroup<C>;
   readonly #context: EndpointContext;
-  readonly #signalling: Signalling<C>;
+  readonly #signaling: CallSignaling<C>;
   #conversation: Conversation<C> | null = null;
   /** Notifies `#waitForCalls` that a call has ended. */
   #onCallEnd: () => void = () => {};
 
-  constructor(group: CallGroup<C>, context: EndpointContext, signalling: Signalling<C>) {
+  constructor(group: CallGroup<C>, context: EndpointContext, signaling: CallSignaling<C>) {
     this.#group = group;
     this.#context = context;
-    this.#signalling = signalling;
+    this.#signaling = signaling;
   }
 
   async run(): Promise<void> {
     const { clock, behavior } = this.#group;
     const { signal, dueMs } = this.#context;
-    const { registration } = this.#signalling;
+    const { registration } = this.#signaling;
     signal.addEventListener('abort', this, { once: true });
     try {
       const isReady = (await this.#open()) && (registration === null || (await registration.register()));
@@ -44,7 +44,7 @@ export class Participant<C extends Call> implements Endpoint, CallTaker<C> {
     } finally {
       signal.removeEventListener('abort', this);
       await this.#unregister();
-      this.#signalling.close();
+      this.#signaling.close();
     }
   }
 
@@ -56,19 +56,19 @@ export class Participant<C extends Call> implements Endpoint, CallTaker<C> {
     if (conversation === null) return this.#onCallEnd();
     if (signal.reason === 'now') return conversation.abandon();
     conversation.leave();
-    clock.at(clock.nowMs() + graceMs * HANG_UP_SHARE, () => conversation.abandon());
+    clock.at(clock.nowMs() + graceMs * HANG_UP_GRACE_FRACTION, () => conversation.abandon());
   }
 
   cut(): void {
-    this.#signalling.cut?.();
+    this.#signaling.cut?.();
   }
 
   async #open(): Promise<boolean> {
     try {
-      return await this.#signalling.open(this.#group.behavior.isCalling ? null : this);
+      return await this.#signaling.open(this.#group.behavior.isCalling ? null : this);
     } catch (error) {
       const { side, cause } = networkCause(error as Error & { code?: string });
-      tell({ side, cause, detail: (error as Error).message }, this.#group.series, this.#context);
+      reportCallError({ side, cause, detail: (error as Error).message }, this.#group.series, this.#context);
       return false;
     }
   }
@@ -86,7 +86,7 @@ export class Participant<C extends Call> implements Endpoint, CallTaker<C> {
       if (waitMs === null) return;
       dueMs = clock.nowMs() + Math.max(REDIAL_MS_MIN, waitMs);
       if ((await clock.until(dueMs, signal)) === 'aborted') return;
-      const blocked = this.#signalling.blocked?.() ?? null;
+      const blocked = this.#signaling.blocked?.() ?? null;
       if (blocked === null) continue;
       if (!(await blocked)) return;
       dueMs = clock.nowMs();
@@ -94,19 +94,19 @@ export class Participant<C extends Call> implements Endpoint, CallTaker<C> {
   }
 
   /** Returns the delay before the next attempt, or null if there are no more attempts. */
-  #redialMs({ retryAfterMs }: Extract<ConversationEnd, { kind: 'failed' }>, failures: number): number | null {
+  #redialMs({ retryAfterMs }: Extract<CallOutcome, { kind: 'failed' }>, failures: number): number | null {
     const { redial } = this.#group.behavior.options;
     if (redial === undefined || failures >= redial.attempts) return null;
     return Math.max(retryAfterMs ?? 0, drawThinkMs(redial.wait, this.#context.rng.float) * redial.factor ** failures);
   }
 
-  #callOnce(dueMs: number): Promise<ConversationEnd> {
-    const call = this.#signalling.dial(dueMs);
+  #callOnce(dueMs: number): Promise<CallOutcome> {
+    const call = this.#signaling.dial(dueMs);
     if (call === null) return Promise.resolve({ kind: 'left' });
-    return new Promise((resolve) => this.#converse(call, resolve));
+    return new Promise((resolve) => this.#startConversation(call, resolve));
   }
 
-  #converse(call: C, onEnd: (end: ConversationEnd) => void): Conversation<C> {
+  #startConversation(call: C, onEnd: (end: CallOutcome) => void): Conversation<C> {
     const conversation = new Conversation(this.#group, this.#context, call, (end) => {
       this.#conversation = null;
       onEnd(end);
@@ -132,7 +132,7 @@ export class Participant<C extends Call> implements Endpoint, CallTaker<C> {
 
   take(call: C & IncomingCall): void {
     const { behavior, clock } = this.#group;
-    const conversation = this.#converse(call, () => this.#onCallEnd());
+    const conversation = this.#startConversation(call, () => this.#onCallEnd());
     const { ring = true, after } = behavior.options.answer ?? {};
     if (ring) call.ring();
     const afterMs = after === undefined ? 0 : drawThinkMs(after, this.#context.rng.float);
@@ -143,12 +143,12 @@ export class Participant<C extends Call> implements Endpoint, CallTaker<C> {
   }
 
   async #unregister(): Promise<void> {
-    const { registration } = this.#signalling;
+    const { registration } = this.#signaling;
     const { signal, graceMs } = this.#context;
     if (registration === null) return;
     const answered = registration.unregister();
     if (signal.reason === 'now') return;
     const { clock } = this.#group;
-    await Promise.race([answered, clock.until(clock.nowMs() + graceMs * UNREGISTER_SHARE)]);
+    await Promise.race([answered, clock.until(clock.nowMs() + graceMs * UNREGISTER_GRACE_FRACTION)]);
   }
 }

@@ -3,10 +3,10 @@
 // sends the requests and the periodic refreshes.
 
 import type { Clock } from '../base/clock.ts';
-import { retryWaits } from '../base/retry.ts';
+import { exponentialBackoff } from '../base/retry.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
 import type { CallSeries, RequestSeries } from './metrics.ts';
-import { tell, UNANSWERED_MS } from './telling.ts';
+import { reportCallError, UNANSWERED_MS } from './telling.ts';
 import type { CallFailure, CallRegistration } from './types.ts';
 
 /** Exponential backoff between attempts (RFC 5626, 4.5). Jitter shortens each delay by up to half. */
@@ -14,40 +14,40 @@ const RETRY_MS_FIRST = 30_000;
 const RETRY_MS_MAX = 1_800_000;
 
 /** A registration as maintained by the protocol stack. */
-export interface Binding {
+export interface RegistrationBinding {
   state(): 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered';
   refresh(): void;
   unregister(): void;
 }
 
-export interface Binder {
+export interface RegistrationBinder {
   /** Starts registering and reports the results to `manager`. Returns null, after reporting the error, if it cannot start. */
-  bind(registering: Registering): Binding | null;
+  bind(manager: RegistrationManager): RegistrationBinding | null;
 }
 
-interface Answer {
+interface ResponseTiming {
   readonly atMs: number;
   /** Measured from the scheduled time of the attempt. */
   readonly responseMs: number;
 }
 
-interface RegisteringGroup {
+interface RegistrationGroup {
   readonly series: CallSeries & RequestSeries;
   readonly clock: Clock;
 }
 
-export class Registering implements CallRegistration {
-  readonly #group: RegisteringGroup;
+export class RegistrationManager implements CallRegistration {
+  readonly #group: RegistrationGroup;
   readonly #context: EndpointContext;
-  readonly #binder: Binder;
-  #binding: Binding | null = null;
+  readonly #binder: RegistrationBinder;
+  #binding: RegistrationBinding | null = null;
   /** Number of consecutive failed attempts, and the scheduled time of the first of them. */
   #failures = 0;
   #failedMs = 0;
   #onSettled: ((isRegistered: boolean) => void) | null = null;
-  #onGone: (() => void) | null = null;
+  #onUnregistered: (() => void) | null = null;
 
-  constructor(group: RegisteringGroup, context: EndpointContext, binder: Binder) {
+  constructor(group: RegistrationGroup, context: EndpointContext, binder: RegistrationBinder) {
     this.#group = group;
     this.#context = context;
     this.#binder = binder;
@@ -78,7 +78,7 @@ export class Registering implements CallRegistration {
     if (binding?.state() === 'registering') binding.unregister();
     if (binding?.state() !== 'registered') return Promise.resolve();
     return new Promise((resolve) => {
-      this.#onGone = resolve;
+      this.#onUnregistered = resolve;
       binding.unregister();
     });
   }
@@ -91,12 +91,16 @@ export class Registering implements CallRegistration {
     const waitedMs = clock.nowMs() - context.dueMs;
     if (this.#binding?.state() === 'registering' && this.#failures === 0 && waitedMs > UNANSWERED_MS) {
       series.registerFailed.add(true);
-      tell({ cause: 'register-unanswered', detail: `no response within ${Math.round(waitedMs)} ms`, side: 'target' }, series, context);
+      reportCallError(
+        { cause: 'register-unanswered', detail: `no response within ${Math.round(waitedMs)} ms`, side: 'target' },
+        series,
+        context,
+      );
     }
     this.#settle(false);
   }
 
-  registered({ atMs, responseMs }: Answer): void {
+  registered({ atMs, responseMs }: ResponseTiming): void {
     const { series } = this.#group;
     series.registerDuration.record(responseMs);
     series.registerFailed.add(false);
@@ -106,21 +110,21 @@ export class Registering implements CallRegistration {
   }
 
   /** Records a failed attempt. `isTransient` means that a retry may succeed. */
-  failed(failure: CallFailure, isPassing: boolean, { atMs, responseMs }: Answer): void {
+  failed(failure: CallFailure, isTransient: boolean, { atMs, responseMs }: ResponseTiming): void {
     const { series, clock } = this.#group;
     const context = this.#context;
     series.registerFailed.add(true);
-    tell({ ...failure, cause: `register-${failure.cause}` }, series, context);
-    if (!isPassing || failure.side === 'generator' || context.signal.aborted) return this.unregistered();
+    reportCallError({ ...failure, cause: `register-${failure.cause}` }, series, context);
+    if (!isTransient || failure.side === 'generator' || context.signal.aborted) return this.unregistered();
     if (this.#failures === 0) this.#failedMs = atMs - responseMs;
-    const waitMs = retryWaits({ firstMs: RETRY_MS_FIRST, maxMs: RETRY_MS_MAX })(++this.#failures, context.rng.float());
+    const waitMs = exponentialBackoff({ firstMs: RETRY_MS_FIRST, maxMs: RETRY_MS_MAX })(++this.#failures, context.rng.float());
     clock.at(clock.nowMs() + Math.max(waitMs, failure.retryAfterMs ?? 0), () => {
       if (!context.signal.aborted) this.#binding?.refresh();
     });
   }
 
   unregistered(): void {
-    this.#onGone?.();
+    this.#onUnregistered?.();
     this.#settle(false);
   }
 

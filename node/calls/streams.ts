@@ -6,19 +6,19 @@ import { uriHost } from '../base/host-port.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
 import type { MediaPort, MediaStream, MediaStreamInit, RemoteMedia, SrtpKey } from '../media/engine-types.ts';
 import { scriptBitsPerSecond, scriptPacketsPerSecond } from '../media/packet-script.ts';
-import type { KindMedia, MediaGroup, MediaPorts } from './media-group.ts';
+import type { MediaGroup, MediaKindResources, MediaPorts } from './media-group.ts';
 import type { MediaKind } from './media-options.ts';
 import type { CallMedia } from './types.ts';
 
 /** The negotiated parameters for one media kind. */
-export interface AgreedStream {
+export interface NegotiatedStream {
   readonly kind: MediaKind;
   /** Directions from the local point of view. */
   readonly isSending: boolean;
   readonly isReceiving: boolean;
   readonly codec: { readonly name: string; readonly clockRateHz: number };
   /** Set if each direction is negotiated separately (H.323): the incoming codec, and the codec whose parameters are used for its MOS. */
-  readonly incoming?: { readonly codec: AgreedStream['codec']; readonly scoredAs: string };
+  readonly incoming?: { readonly codec: NegotiatedStream['codec']; readonly scoredAs: string };
   readonly sendPayloadType: number;
   readonly receivePayloadTypes: readonly number[];
   /** Payload type of telephone-event (RFC 4733), or null if the peer does not accept it. */
@@ -30,11 +30,11 @@ export interface AgreedStream {
 }
 
 /** The endpoint that owns the call. */
-export type Caller = Pick<EndpointContext, 'rng' | 'mile' | 'scored'>;
+export type CallOwner = Pick<EndpointContext, 'rng' | 'impairedLink' | 'reportScore'>;
 
 interface OpenStream {
   readonly stream: MediaStream;
-  agreed: AgreedStream;
+  negotiated: NegotiatedStream;
 }
 
 export class CallStreams implements CallMedia {
@@ -43,10 +43,10 @@ export class CallStreams implements CallMedia {
   readonly ssrcs: Readonly<Record<'audio' | 'video', number>>;
   readonly #group: MediaGroup;
   readonly #ports: MediaPorts;
-  readonly #caller: Caller;
+  readonly #owner: CallOwner;
   readonly #streams = new Map<MediaKind, OpenStream>();
   /** Null until the first negotiation completes. */
-  #agreed: readonly AgreedStream[] | null = null;
+  #negotiated: readonly NegotiatedStream[] | null = null;
   /**
    * Media kinds that have been bidirectional. If the peer later switches one to send-only, it has put the call on hold
    * and need not send at all.
@@ -58,11 +58,11 @@ export class CallStreams implements CallMedia {
   #startMs = 0;
   #onFirstPacket: (atMs: number) => void = () => {};
 
-  constructor(group: MediaGroup, ports: MediaPorts, caller: Caller) {
+  constructor(group: MediaGroup, ports: MediaPorts, caller: CallOwner) {
     const { rng } = caller;
     this.#group = group;
     this.#ports = ports;
-    this.#caller = caller;
+    this.#owner = caller;
     this.cname = rng.uint32().toString(36);
     this.ssrcs = { audio: rng.uint32(), video: rng.uint32() };
   }
@@ -71,8 +71,8 @@ export class CallStreams implements CallMedia {
    * Applies the result of a negotiation, with at most one entry per media kind. Streams added to a running call start
    * at `atMs`. Returns an error message if a remote address is not an allowed target, and null otherwise.
    */
-  agree(agreed: readonly AgreedStream[], atMs = this.#group.nowMs()): string | null {
-    for (const { isSending, remote } of agreed) {
+  applyNegotiated(negotiated: readonly NegotiatedStream[], atMs = this.#group.nowMs()): string | null {
+    for (const { isSending, remote } of negotiated) {
       if (!isSending) continue;
       try {
         this.#group.admitTarget(`${uriHost(remote.host)}:${remote.port}`);
@@ -80,9 +80,9 @@ export class CallStreams implements CallMedia {
         return (error as Error).message;
       }
     }
-    this.#agreed = agreed;
+    this.#negotiated = negotiated;
     this.#startMs = atMs;
-    for (const { kind, isSending, isReceiving } of agreed) if (isSending && isReceiving) this.#wasTwoWay.add(kind);
+    for (const { kind, isSending, isReceiving } of negotiated) if (isSending && isReceiving) this.#wasTwoWay.add(kind);
     if (this.#isStarted) this.#openStreams();
     return null;
   }
@@ -90,7 +90,7 @@ export class CallStreams implements CallMedia {
   start(atMs: number, onFirstPacket: (atMs: number) => void): void {
     this.#onFirstPacket = onFirstPacket;
     if (this.#isStarted) {
-      if (this.#receivedOf('audio') + this.#receivedOf('video') > 0) this.#heard(atMs);
+      if (this.#packetsReceivedOf('audio') + this.#packetsReceivedOf('video') > 0) this.#notifyFirstPacket(atMs);
       return;
     }
     this.#isStarted = true;
@@ -99,15 +99,15 @@ export class CallStreams implements CallMedia {
   }
 
   /** Reports the first packet of any stream, once. */
-  #heard(atMs: number): void {
-    const tell = this.#onFirstPacket;
+  #notifyFirstPacket(atMs: number): void {
+    const notify = this.#onFirstPacket;
     this.#onFirstPacket = () => {};
-    tell(atMs);
+    notify(atMs);
   }
 
   setMuted(isMuted: boolean): void {
     this.#isMuted = isMuted;
-    this.#direct();
+    this.#applyDirections();
   }
 
   get isHeld(): boolean {
@@ -117,12 +117,12 @@ export class CallStreams implements CallMedia {
   /** Sets local hold: nothing is sent, and incoming media is neither measured nor expected. */
   setHeld(isHeld: boolean): void {
     this.#isHeld = isHeld;
-    this.#direct();
+    this.#applyDirections();
   }
 
-  press(digits: string): number | null {
+  sendDtmf(digits: string): number | null {
     const audio = this.#streams.get('audio');
-    return audio === undefined || audio.agreed.dtmfPayloadType === null ? null : audio.stream.sendDtmf(digits);
+    return audio === undefined || audio.negotiated.dtmfPayloadType === null ? null : audio.stream.sendDtmf(digits);
   }
 
   sendKeyframe(kind: MediaKind): void {
@@ -131,24 +131,24 @@ export class CallStreams implements CallMedia {
 
   /** Content streams are never required to deliver packets. */
   expectsPackets(): boolean {
-    return !this.#isHeld && (this.#agreed === null || this.#expects('audio') || this.#expects('video'));
+    return !this.#isHeld && (this.#negotiated === null || this.#expects('audio') || this.#expects('video'));
   }
 
   #expects(kind: MediaKind): boolean {
-    return this.#agreed?.some((each) => each.kind === kind && each.isReceiving && !this.#isHeldByPeer(each)) === true;
+    return this.#negotiated?.some((each) => each.kind === kind && each.isReceiving && !this.#isHeldByPeer(each)) === true;
   }
 
   /** If each direction is negotiated separately, closing the outgoing one does not imply a hold. */
-  #isHeldByPeer({ kind, isSending, incoming }: AgreedStream): boolean {
+  #isHeldByPeer({ kind, isSending, incoming }: NegotiatedStream): boolean {
     return !isSending && incoming === undefined && this.#wasTwoWay.has(kind);
   }
 
   /** Video does not substitute for audio, because an overloaded bridge may forward video while its audio mixer is dead. */
   packetsReceived(): number {
-    return this.#receivedOf(this.#expects('audio') ? 'audio' : 'video');
+    return this.#packetsReceivedOf(this.#expects('audio') ? 'audio' : 'video');
   }
 
-  #receivedOf(kind: MediaKind): number {
+  #packetsReceivedOf(kind: MediaKind): number {
     return this.#streams.get(kind)?.stream.totals().packetsReceived ?? 0;
   }
 
@@ -156,9 +156,9 @@ export class CallStreams implements CallMedia {
     for (const { stream } of this.#streams.values()) stream.markLost(forMsMax);
   }
 
-  silenceClue(): string | null {
-    const stranger = this.#ports.audio?.stranger() ?? this.#ports.video?.stranger() ?? null;
-    return stranger ?? (this.#expects('audio') && this.#receivedOf('video') > 0 ? 'video is arriving, but audio is not' : null);
+  silenceHint(): string | null {
+    const stranger = this.#ports.audio?.describeUnknownSender() ?? this.#ports.video?.describeUnknownSender() ?? null;
+    return stranger ?? (this.#expects('audio') && this.#packetsReceivedOf('video') > 0 ? 'video is arriving, but audio is not' : null);
   }
 
   leave(): void {
@@ -171,39 +171,39 @@ export class CallStreams implements CallMedia {
   }
 
   #end(end: (stream: MediaStream) => void): void {
-    for (const { stream, agreed } of this.#streams.values()) {
+    for (const { stream, negotiated } of this.#streams.values()) {
       // Silence from a peer that keeps the call on hold until the end is not an outage.
-      if (this.#isHeldByPeer(agreed)) stream.setReceiving(false);
+      if (this.#isHeldByPeer(negotiated)) stream.setReceiving(false);
       end(stream);
     }
   }
 
   /** Opens streams that are new or have a different encoding, retargets those whose address changed, and closes those that were removed. */
   #openStreams(): void {
-    const agreed = this.#agreed ?? [];
-    for (const [kind, { stream, agreed: before }] of this.#streams) {
-      if (agreed.some((each) => each.kind === kind && isCodedAs(each, before))) continue;
+    const negotiated = this.#negotiated ?? [];
+    for (const [kind, { stream, negotiated: before }] of this.#streams) {
+      if (negotiated.some((each) => each.kind === kind && hasSameEncoding(each, before))) continue;
       stream.close();
       this.#streams.delete(kind);
     }
-    for (const each of agreed) {
+    for (const each of negotiated) {
       const open = this.#streams.get(each.kind);
-      if (open === undefined) this.#streams.set(each.kind, { stream: this.#openStream(each), agreed: each });
+      if (open === undefined) this.#streams.set(each.kind, { stream: this.#openStream(each), negotiated: each });
       else {
         // An SDP hold may carry no address. A separately negotiated direction always has one.
         if (each.isSending || each.incoming !== undefined) open.stream.retarget(each.remote);
-        if (!isReceivedAs(each, open.agreed)) open.stream.recode(this.#receiveOf(each), each.dtmfPayloadType);
+        if (!hasSameReceiveFormat(each, open.negotiated)) open.stream.setReceiveFormat(this.#receiveConfig(each), each.dtmfPayloadType);
         // Silence during the peer's hold does not count as a gap.
-        if (this.#isHeldByPeer(open.agreed) && !this.#isHeldByPeer(each)) open.stream.setReceiving(false);
-        open.agreed = each;
+        if (this.#isHeldByPeer(open.negotiated) && !this.#isHeldByPeer(each)) open.stream.setReceiving(false);
+        open.negotiated = each;
       }
     }
-    this.#direct();
+    this.#applyDirections();
   }
 
-  #receiveOf({ kind, codec, incoming, ptimeMs, receivePayloadTypes }: AgreedStream): NonNullable<MediaStreamInit['receive']> {
+  #receiveConfig({ kind, codec, incoming, ptimeMs, receivePayloadTypes }: NegotiatedStream): NonNullable<MediaStreamInit['receive']> {
     const { name, clockRateHz } = incoming?.codec ?? codec;
-    const script = (this.#group[kind] as KindMedia).scriptFor(name, ptimeMs);
+    const script = (this.#group[kind] as MediaKindResources).scriptFor(name, ptimeMs);
     return {
       payloadTypes: receivePayloadTypes,
       clockRateHz,
@@ -214,10 +214,10 @@ export class CallStreams implements CallMedia {
     };
   }
 
-  #openStream(agreed: AgreedStream): MediaStream {
-    const { kind, codec, ptimeMs, remote, sendPayloadType, dtmfPayloadType, srtp } = agreed;
-    const { scriptFor, series } = this.#group[kind] as KindMedia;
-    const { rng, mile } = this.#caller;
+  #openStream(negotiated: NegotiatedStream): MediaStream {
+    const { kind, codec, ptimeMs, remote, sendPayloadType, dtmfPayloadType, srtp } = negotiated;
+    const { scriptFor, series } = this.#group[kind] as MediaKindResources;
+    const { rng, impairedLink } = this.#owner;
     const script = scriptFor(codec.name, ptimeMs);
     const spacingMs = script === null ? 0 : script.cycleMs / script.packets.length;
     return this.#group.engine.openStream({
@@ -232,33 +232,33 @@ export class CallStreams implements CallMedia {
       sendPayloadType,
       // A random phase keeps calls that were answered in the same millisecond from sending in lockstep.
       startAtMs: this.#startMs + rng.float() * spacingMs,
-      receive: this.#receiveOf(agreed),
+      receive: this.#receiveConfig(negotiated),
       dtmfPayloadType,
       srtp,
       series,
-      mile,
-      onMos: (mos) => this.#caller.scored?.('audio', mos),
-      onFirstPacket: (atMs) => this.#heard(atMs),
+      impairedLink,
+      onMos: (mos) => this.#owner.reportScore?.('audio', mos),
+      onFirstPacket: (atMs) => this.#notifyFirstPacket(atMs),
     });
   }
 
   /** Applies the negotiated direction, mute and hold to every stream. */
-  #direct(): void {
-    for (const { stream, agreed } of this.#streams.values()) {
-      stream.setSending(agreed.isSending && !this.#isMuted && !this.#isHeld);
-      stream.setReceiving(agreed.isReceiving && !this.#isHeld);
+  #applyDirections(): void {
+    for (const { stream, negotiated } of this.#streams.values()) {
+      stream.setSending(negotiated.isSending && !this.#isMuted && !this.#isHeld);
+      stream.setReceiving(negotiated.isReceiving && !this.#isHeld);
     }
   }
 }
 
 /** A change of codec, payload type or SRTP key requires a new stream. */
-const isCodedAs = (one: AgreedStream, other: AgreedStream): boolean =>
+const hasSameEncoding = (one: NegotiatedStream, other: NegotiatedStream): boolean =>
   one.codec.name === other.codec.name && one.sendPayloadType === other.sendPayloadType && keysOf(one) === keysOf(other);
 
-const isReceivedAs = (one: AgreedStream, other: AgreedStream): boolean =>
+const hasSameReceiveFormat = (one: NegotiatedStream, other: NegotiatedStream): boolean =>
   one.incoming?.codec.name === other.incoming?.codec.name &&
   one.receivePayloadTypes[0] === other.receivePayloadTypes[0] &&
   one.dtmfPayloadType === other.dtmfPayloadType;
 
-const keysOf = ({ srtp }: AgreedStream): string =>
+const keysOf = ({ srtp }: NegotiatedStream): string =>
   srtp === null ? '' : [srtp.send, srtp.receive].map(({ keyAndSalt }) => Buffer.from(keyAndSalt).toString('base64')).join(' ');

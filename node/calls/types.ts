@@ -8,7 +8,7 @@
 import type { ErrorFields } from '../base/error-fields.ts';
 
 /** The client that places and receives a participant's calls: a phone, a terminal or a browser tab. */
-export interface Signalling<C extends Call = Call> {
+export interface CallSignaling<C extends Call = Call> {
   /** Null if the participant does not register. */
   readonly registration: CallRegistration | null;
   /**
@@ -16,7 +16,7 @@ export interface Signalling<C extends Call = Call> {
    * are accepted. Resolves to false after reporting a failure, or rejects with a network error for the participant to
    * report.
    */
-  open(taker: CallTaker<C> | null): Promise<boolean>;
+  open(handler: IncomingCallHandler<C> | null): Promise<boolean>;
   /** Places a call whose latencies are measured from `dueMs`. Returns null, after reporting the error, if it cannot be placed. */
   dial(dueMs: number): C | null;
   /**
@@ -37,7 +37,7 @@ export interface CallRegistration {
   unregister(): Promise<void>;
 }
 
-export interface CallTaker<C extends Call = Call> {
+export interface IncomingCallHandler<C extends Call = Call> {
   /** True during a call. Signaling then rejects further calls as busy. */
   isBusy(): boolean;
   /** Takes an incoming call with compatible media. A listener is attached before this returns. */
@@ -53,9 +53,9 @@ export interface Call {
   /** Holds or resumes the call. `done` is called when the peer has accepted or rejected the request. */
   hold(isHeld: boolean, done: () => void): void;
   /** Sends one DTMF digit through signaling, for calls whose media cannot carry it. */
-  key(digit: string, done: () => void): void;
+  sendDigit(digit: string, done: () => void): void;
   /** Sends DTMF digits before the answer if signaling can carry them. Returns whether they were sent. */
-  maybeKeyEarly?(digits: string): boolean;
+  trySendEarlyDigits?(digits: string): boolean;
   /** Cancels an unanswered call or ends an answered one. Safe at any time; `failed` or `ended` follows. */
   hangUp(): void;
 }
@@ -77,7 +77,7 @@ export interface CallMedia {
    * Sends DTMF digits in the audio stream. Returns the clock time at which the last one ends, or null if the peer does
    * not accept them this way.
    */
-  press(digits: string): number | null;
+  sendDtmf(digits: string): number | null;
   /** Whether incoming packets are expected. Also true while negotiation is in progress. */
   expectsPackets(): boolean;
   /** Packet count of the stream that shows the call is alive: audio, or video if there is no audio. */
@@ -85,7 +85,7 @@ export interface CallMedia {
   /** Scores the current silence as an outage, after a media timeout. */
   markLost(forMsMax: number): void;
   /** Returns a possible explanation for missing media, such as packets from an address that was not negotiated. */
-  silenceClue(): string | null;
+  silenceHint(): string | null;
   /** Stops sending. Packets that the peer still sends are measured. */
   leave(): void;
   close(): void;
@@ -94,29 +94,29 @@ export interface CallMedia {
 /** Receives call events. The last event is always `failed` (the call was never answered) or `ended`. */
 export interface CallListener {
   /** A proxy or the peer has received the call. */
-  underWay(): void;
+  proceeding(): void;
   ringing(responseMs: number): void;
   /** Early media can flow before the answer: announcements, menus, tones. */
-  early(atMs: number, responseMs: number): void;
+  earlyMedia(atMs: number, responseMs: number): void;
   /** The call was answered. `responseMs` is measured from its scheduled start. */
   answered(atMs: number, responseMs: number): void;
   /** Media can flow. Never precedes `answered`. */
   opened(atMs: number): void;
   /** The call is established but unusable, for example without a common codec. The participant hangs up. */
-  useless(cause: string, detail: string): void;
+  unusable(cause: string, detail: string): void;
   /** An in-call request was rejected. The call continues. */
-  refused(cause: string, detail: string): void;
+  requestRejected(cause: string, detail: string): void;
   failed(failure: CallFailure): void;
   /** The caller canceled, or the call was answered elsewhere. */
-  withdrawn(): void;
+  canceled(): void;
   /** The peer never responded to the hang-up. This may follow long after `ended`. */
-  goodbyeLost(detail: string): void;
+  hangUpUnanswered(detail: string): void;
   /** `by` is 'remote' if the peer hung up, 'local' if this side did, or otherwise a one-word reason. */
   ended(by: string, detail: string): void;
 }
 
 /** An error as counted in the report. */
-export interface Trouble {
+export interface CallError {
   /** Stable identifier from a small set. */
   readonly cause: string;
   readonly detail: string;
@@ -125,7 +125,7 @@ export interface Trouble {
   readonly side: 'target' | 'generator';
 }
 
-export interface CallFailure extends Trouble {
+export interface CallFailure extends CallError {
   /** Minimum delay before the next attempt, as requested by the target, or null. */
   readonly retryAfterMs: number | null;
 }

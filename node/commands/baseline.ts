@@ -3,86 +3,93 @@
 
 import { Argument, Command } from 'commander';
 import { out } from '../adapters/terminal.ts';
-import { clean } from '../base/clean-text.ts';
+import { sanitizeLine } from '../base/clean-text.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
-import { flawOf } from '../report/compare-judge.ts';
+import { incompletenessOf } from '../report/compare-judge.ts';
 import type { ComparedRun } from '../report/compare-runs.ts';
 import { runWithoutSecrets } from '../report/compare-secrets.ts';
 import { seriesLabel } from '../report/series.ts';
 import { formatBytes, formatDuration } from '../report/units.ts';
 import { s3Options } from './parts/artifact-store.ts';
-import { baselineName, noSuchBaseline, type Shelf, type ShelfFlags, shelfOption, withShelf } from './parts/baseline-shelf.ts';
+import {
+  type BaselineStore,
+  type BaselineStoreFlags,
+  baselineName,
+  baselinesOption,
+  noSuchBaseline,
+  withBaselineStore,
+} from './parts/baseline-shelf.ts';
 import { baselineText, LATEST_RUN, readBaseline, readRun } from './parts/compared-run.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
 import { PathArgument } from './parts/path-argument.ts';
 import { secretsOf } from './parts/reproduction.ts';
-import { readStarted } from './parts/started.ts';
+import { readStartRecord } from './parts/started.ts';
 
-interface Flags extends ShelfFlags {
+interface Flags extends BaselineStoreFlags {
   readonly force?: boolean;
 }
 
-type Said = Result<readonly string[]>;
+type OutputLines = Result<readonly string[]>;
 
 const ACTIONS = ['save', 'list', 'remove'] as const;
 
-function described({ summary: { run, verdict }, profile }: ComparedRun): string {
+function describeRun({ summary: { run, verdict }, profile }: ComparedRun): string {
   const day = run.startedWallMs === null ? 'never started' : new Date(run.startedWallMs).toISOString().slice(0, 10);
   const parts = [seriesLabel(run.scenario, run.tags), `run ${run.runId}`, day, formatDuration(run.durationMs), verdict.verdict];
   return [...parts, ...(profile === null ? ['no per-window data'] : [])].join(', ');
 }
 
-async function objectionTo(shelf: Shelf, name: string, { label, summary }: ComparedRun): Promise<string | null> {
-  const flaw = flawOf(summary) ?? (summary.run.end === 'completed' ? null : `it ended early (${summary.run.end})`);
+async function reasonNotToSave(store: BaselineStore, name: string, { label, summary }: ComparedRun): Promise<string | null> {
+  const flaw = incompletenessOf(summary) ?? (summary.run.end === 'completed' ? null : `it ended early (${summary.run.end})`);
   if (flaw !== null) return `${label} is not a complete measurement: ${flaw}`;
-  if (!shelf.names.includes(name)) return null;
-  const old = await readBaseline(shelf, name);
-  if (!old.ok) return `the existing ${name} in ${shelf.place} cannot be read as a baseline`;
+  if (!store.names.includes(name)) return null;
+  const old = await readBaseline(store, name);
+  if (!old.ok) return `the existing ${name} in ${store.location} cannot be read as a baseline`;
   const { scenario } = old.value.summary.run;
   return scenario === summary.run.scenario
     ? null
     : `baseline ${name} belongs to another scenario: ${scenario}, not ${summary.run.scenario}`;
 }
 
-async function save(shelf: Shelf, name: string, where: string, flags: Flags): Promise<Said> {
+async function save(store: BaselineStore, name: string, where: string, flags: Flags): Promise<OutputLines> {
   const read = await readRun(where, flags);
   if (!read.ok) return read;
-  const message = flags.force ? null : await objectionTo(shelf, name, read.value);
+  const message = flags.force ? null : await reasonNotToSave(store, name, read.value);
   if (message !== null) return fail({ code: 'QUILT_BASELINE', message, hint: 'use --force to save it anyway' });
   const text = baselineText(runWithoutSecrets(read.value, secretsOf(where)));
-  const written = await shelf.write(name, text);
-  const done = shelf.names.includes(name) ? 'replaced' : 'saved';
-  return written.ok ? ok([`${done} ${name} in ${shelf.place} (${formatBytes(text.length)}): ${described(read.value)}`]) : written;
+  const written = await store.write(name, text);
+  const done = store.names.includes(name) ? 'replaced' : 'saved';
+  return written.ok ? ok([`${done} ${name} in ${store.location} (${formatBytes(text.length)}): ${describeRun(read.value)}`]) : written;
 }
 
-async function list(shelf: Shelf): Promise<Said> {
-  const width = Math.max(0, ...shelf.names.map(({ length }) => length));
+async function list(store: BaselineStore): Promise<OutputLines> {
+  const width = Math.max(0, ...store.names.map(({ length }) => length));
   const lines: string[] = [];
-  for (const name of shelf.names) {
-    const read = await readBaseline(shelf, name);
-    lines.push(`${name.padEnd(width)}  ${read.ok ? described(read.value) : read.problems[0]?.message}`);
+  for (const name of store.names) {
+    const read = await readBaseline(store, name);
+    lines.push(`${name.padEnd(width)}  ${read.ok ? describeRun(read.value) : read.problems[0]?.message}`);
   }
-  return ok(lines.length > 0 ? lines : [`no baselines in ${shelf.place}`]);
+  return ok(lines.length > 0 ? lines : [`no baselines in ${store.location}`]);
 }
 
-async function remove(shelf: Shelf, name: string, { force }: Flags): Promise<Said> {
-  if (!shelf.names.includes(name)) return noSuchBaseline(shelf, name);
+async function remove(store: BaselineStore, name: string, { force }: Flags): Promise<OutputLines> {
+  if (!store.names.includes(name)) return noSuchBaseline(store, name);
   // Check that the file is a baseline, because the folder may hold other JSON files.
-  const read = await readBaseline(shelf, name);
+  const read = await readBaseline(store, name);
   if (!read.ok && !force) return fail(...read.problems.map((problem) => ({ ...problem, hint: 'use --force to remove it anyway' })));
-  const removed = await shelf.remove(name);
-  return removed.ok ? ok([`removed ${name} from ${shelf.place}`]) : removed;
+  const removed = await store.remove(name);
+  return removed.ok ? ok([`removed ${name} from ${store.location}`]) : removed;
 }
 
 async function baseline(action: (typeof ACTIONS)[number], name: string | undefined, where: string, flags: Flags): Promise<void> {
-  const said = await withShelf(flags, readStarted(where)?.scenario, async (shelf): Promise<Said> => {
-    if (action === 'list') return list(shelf);
+  const output = await withBaselineStore(flags, readStartRecord(where)?.scenario, async (store): Promise<OutputLines> => {
+    if (action === 'list') return list(store);
     if (name === undefined)
       return fail({ code: 'QUILT_BASELINE', message: `${action} needs a name`, hint: `quilt-swarm baseline ${action} main` });
-    return action === 'save' ? save(shelf, name, where, flags) : remove(shelf, name, flags);
+    return action === 'save' ? save(store, name, where, flags) : remove(store, name, flags);
   });
-  if (!said.ok) return finishWithProblems(said.problems);
-  for (const line of said.value) out(clean(line));
+  if (!output.ok) return finishWithProblems(output.problems);
+  for (const line of output.value) out(sanitizeLine(line));
 }
 
 export function command(): Command {
@@ -93,7 +100,7 @@ export function command(): Command {
     .addArgument(new PathArgument('[run]', 'run to save: a run folder, STORE#RUN or summary.json').default(LATEST_RUN))
     .option('--force', 'save even if the run was tainted or ended early, or the name belongs to another scenario')
     .action(baseline);
-  for (const option of [shelfOption(), ...s3Options()]) made.addOption(option);
+  for (const option of [baselinesOption(), ...s3Options()]) made.addOption(option);
   return made;
 }
 

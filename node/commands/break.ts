@@ -4,23 +4,23 @@
 // arguments, it lists the available faults.
 
 import { Command } from 'commander';
-import { err, tell } from '../adapters/terminal.ts';
+import { err, print } from '../adapters/terminal.ts';
 import { formatDuration } from '../base/duration.ts';
-import { words } from '../base/shell-words.ts';
-import { isOpen, wasApplied } from '../goblin/plays.ts';
-import type { Play } from '../goblin/types.ts';
-import type { BreakWish } from '../plan/fault-words.ts';
+import { shellJoin } from '../base/shell-words.ts';
+import { isInjectionOpen, wasApplied } from '../goblin/plays.ts';
+import type { Injection } from '../goblin/types.ts';
+import type { BreakRequest } from '../plan/fault-words.ts';
 import { loadFaultTypes } from '../runtime/fault-registry.ts';
 import type { StatusView } from '../runtime/node-status.ts';
-import { askFor, type ControlTarget, findTarget } from './parts/control-client.ts';
-import { breakOrder, exampleText, makeOrderId } from './parts/fault-orders.ts';
+import { type ControlTarget, findTarget, queryNode } from './parts/control-client.ts';
+import { buildBreakCommand, exampleText, makeCommandId } from './parts/fault-orders.ts';
 import { finish, finishWithProblems, nameValue, runCommand } from './parts/finish.ts';
-import { followPlays, runOption } from './parts/follow-plays.ts';
-import { keyOption, sendOrder } from './parts/give-order.ts';
+import { followInjections, runOption } from './parts/follow-plays.ts';
+import { keyOption, sendOperatorCommand } from './parts/give-order.ts';
 import { table } from './parts/plan-view.ts';
-import { stateOfPlay } from './parts/play-view.ts';
+import { stateOfInjection } from './parts/play-view.ts';
 
-interface Flags extends Pick<BreakWish, 'for' | 'where' | 'pick'> {
+interface Flags extends Pick<BreakRequest, 'for' | 'where' | 'pick'> {
   readonly wait?: boolean;
   readonly run?: string;
   readonly key?: string;
@@ -28,44 +28,52 @@ interface Flags extends Pick<BreakWish, 'for' | 'where' | 'pick'> {
 
 async function list(where: string | undefined): Promise<void> {
   const target = await findTarget(where);
-  const status = target.ok ? await askFor<StatusView>(target.value, { ask: 'status' }) : target;
+  const status = target.ok ? await queryNode<StatusView>(target.value, { ask: 'status' }) : target;
   if (target.ok) await target.value.close();
   if (!status.ok && where !== undefined) return finishWithProblems(status.problems);
   const types = [...(await loadFaultTypes()).values()];
   const width = Math.max(...types.map(({ type }) => type.length)) + 2;
-  for (const type of types) tell(`${type.type.padEnd(width)}${type.summary}  (e.g. ${words(exampleText(type))})`);
-  const plays = status.ok ? (status.value.plays ?? []) : [];
-  const rows = plays.map((play) => [play.name, stateOfPlay(play), `${play.type}: ${play.text}`]);
-  if (rows.length > 0) for (const line of ['', ...table(['fault of this run', 'state', 'what'], rows)]) tell(line);
+  for (const type of types) print(`${type.type.padEnd(width)}${type.summary}  (e.g. ${shellJoin(exampleText(type))})`);
+  const injections = status.ok ? (status.value.plays ?? []) : [];
+  const rows = injections.map((injection) => [injection.name, stateOfInjection(injection), `${injection.type}: ${injection.text}`]);
+  if (rows.length > 0) for (const line of ['', ...table(['fault of this run', 'state', 'what'], rows)]) print(line);
 }
 
-async function breakAt(target: ControlTarget, wish: BreakWish, { key, wait = false }: Flags): Promise<void> {
-  const id = makeOrderId();
+async function injectFault(target: ControlTarget, request: BreakRequest, { key, wait = false }: Flags): Promise<void> {
+  const id = makeCommandId();
   const types = await loadFaultTypes();
-  const given = await sendOrder(target, key, (status) => breakOrder(status, id, wish, types));
+  const given = await sendOperatorCommand(target, key, (status) => buildBreakCommand(status, id, request, types));
   if (!given.ok) return finishWithProblems(given.problems);
-  err(`run ${given.value.runId}: requested fault ${wish.fault}`);
-  const isOver = ({ dueSwarmMs, hosts }: Play): boolean =>
-    dueSwarmMs !== null && !hosts.some(wait ? isOpen : ({ state }) => state === 'cued');
-  const { plays, unknown } = await followPlays(target, { ids: [id], isOver, moreMs: ([play]) => (wait ? (play?.forMs ?? 0) : 0) });
-  const [play] = plays;
-  if (play !== undefined && stateOfPlay(play) === 'stuck') return finish('faultNotReverted');
-  if (play === undefined || unknown !== null) {
+  err(`run ${given.value.runId}: requested fault ${request.fault}`);
+  const isOver = ({ dueSwarmMs, hosts }: Injection): boolean =>
+    dueSwarmMs !== null && !hosts.some(wait ? isInjectionOpen : ({ state }) => state === 'cued');
+  const { plays: injections, unknown } = await followInjections(target, {
+    ids: [id],
+    isOver,
+    moreMs: ([injection]) => (wait ? (injection?.forMs ?? 0) : 0),
+  });
+  const [injection] = injections;
+  if (injection !== undefined && stateOfInjection(injection) === 'stuck') return finish('faultNotReverted');
+  if (injection === undefined || unknown !== null) {
     const hint = 'any applied fault heals automatically; check its state with quilt-swarm status';
     return finishWithProblems([{ code: 'QUILT_FAULT_UNKNOWN', message: unknown ?? 'the command was not accepted', hint }]);
   }
-  if (!wasApplied(play))
-    return finishWithProblems([{ code: 'QUILT_FAULT_REFUSED', message: `${play.name}: ${play.skipped?.why ?? 'no host has applied it'}` }]);
-  if (play.forMs > 0 && play.hosts.some(isOpen))
-    tell(`${play.text}, for ${formatDuration(play.forMs)}; to end it early: ${words('quilt-swarm', 'heal', play.name)}`);
+  if (!wasApplied(injection))
+    return finishWithProblems([
+      { code: 'QUILT_FAULT_REFUSED', message: `${injection.name}: ${injection.skipped?.why ?? 'no host has applied it'}` },
+    ]);
+  if (injection.forMs > 0 && injection.hosts.some(isInjectionOpen))
+    print(
+      `${injection.text}, for ${formatDuration(injection.forMs)}; to end it early: ${shellJoin('quilt-swarm', 'heal', injection.name)}`,
+    );
 }
 
-async function breakIt(fault: string | undefined, options: string | undefined, flags: Flags, verb: Command): Promise<void> {
-  if (fault === undefined && (flags.for ?? flags.where ?? flags.pick) !== undefined) verb.error("error: missing required argument 'fault'");
+async function breakAction(fault: string | undefined, options: string | undefined, flags: Flags, cli: Command): Promise<void> {
+  if (fault === undefined && (flags.for ?? flags.where ?? flags.pick) !== undefined) cli.error("error: missing required argument 'fault'");
   if (fault === undefined) return list(flags.run);
   const target = await findTarget(flags.run);
   if (!target.ok) return finishWithProblems(target.problems);
-  await breakAt(target.value, { fault, options, for: flags.for, where: flags.where, pick: flags.pick }, flags);
+  await injectFault(target.value, { fault, options, for: flags.for, where: flags.where, pick: flags.pick }, flags);
   await target.value.close();
 }
 
@@ -87,7 +95,7 @@ export function command(): Command {
     .addOption(runOption())
     .addOption(keyOption())
     .addHelpText('after', EXAMPLES)
-    .action(breakIt);
+    .action(breakAction);
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -10,7 +10,7 @@ import { Command } from 'commander';
 import { chooseRuntime } from '../../bootstrap/bundle-runtime.ts';
 import { type ProgramBundle, packProgram } from '../../bootstrap/program-bundle.ts';
 import { childEnvironment } from '../adapters/environment.ts';
-import { out, tell } from '../adapters/terminal.ts';
+import { out, print } from '../adapters/terminal.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
 import { entryPaths } from './parts/entries.ts';
 import { openExtras, withOption } from './parts/extras.ts';
@@ -51,16 +51,16 @@ async function bundle(flags: Flags): Promise<void> {
       ? await packProgram({ distFolder: built.value, runtimePath: runtime.value, extras: extras.value.parts, outPath: flags.out })
       : built;
     if (!packed.ok) return finishWithProblems(packed.problems);
-    tellBundle(packed.value, flags.json === true);
+    printBundle(packed.value, flags.json === true);
   } finally {
     extras.value.close();
     rmSync(scratch, { recursive: true, force: true });
   }
 }
 
-function tellBundle({ path, sha256, sizeBytes }: ProgramBundle, isJson: boolean): void {
+function printBundle({ path, sha256, sizeBytes }: ProgramBundle, isJson: boolean): void {
   if (isJson) out(JSON.stringify({ path, sha256, sizeBytes }));
-  else tell(`${path}  ${(sizeBytes / 1e6).toFixed(1)} MB  for ${process.platform}-${process.arch}  sha256 ${sha256}`);
+  else print(`${path}  ${(sizeBytes / 1e6).toFixed(1)} MB  for ${process.platform}-${process.arch}  sha256 ${sha256}`);
 }
 
 export function command(): Command {

@@ -14,17 +14,17 @@ import { openSummaryFile } from '../outputs/summary-file.ts';
 import type { BudgetVerdict } from '../report/compare-judge.ts';
 import type { ComparedRun } from '../report/compare-runs.ts';
 import { runWithoutSecrets } from '../report/compare-secrets.ts';
-import { comparePage, type JudgedRun } from '../report/page/compare-page.ts';
+import { comparePage, type EvaluatedRun } from '../report/page/compare-page.ts';
 import { s3Options } from './parts/artifact-store.ts';
-import { withShelf } from './parts/baseline-shelf.ts';
+import { withBaselineStore } from './parts/baseline-shelf.ts';
 import { LATEST_RUN, readBaseline, readRun } from './parts/compared-run.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
-import { allOf, judgeRuns, readAllowance } from './parts/gate.ts';
+import { allOf, evaluateRuns, readRegressionLimits } from './parts/gate.ts';
 import { collect, type GateFlags, gateOptions, hasBudget } from './parts/gate-flags.ts';
 import { wantsColor } from './parts/live-board.ts';
 import { PathArgument } from './parts/path-argument.ts';
 import { secretsOf } from './parts/reproduction.ts';
-import { readStarted } from './parts/started.ts';
+import { readStartRecord } from './parts/started.ts';
 
 interface Flags extends GateFlags {
   readonly out: readonly string[];
@@ -34,14 +34,14 @@ interface Flags extends GateFlags {
 
 interface Compared {
   readonly first: ComparedRun;
-  readonly others: readonly JudgedRun[];
+  readonly others: readonly EvaluatedRun[];
 }
 
 /** Limited by the number of chart colors. */
 const RUNS_MAX = 6;
 
 /** Merges the budget verdicts of all runs. A regression takes precedence over a run that cannot be evaluated. */
-function together(others: readonly JudgedRun[]): BudgetVerdict {
+function mergeBudgetVerdicts(others: readonly EvaluatedRun[]): BudgetVerdict {
   const named = (label: string, text: string): string => (others.length === 1 ? text : `${label}: ${text}`);
   const exits = others.map(({ budget }) => budget?.exit ?? 'pass').filter((exit) => exit !== 'pass');
   return {
@@ -51,21 +51,21 @@ function together(others: readonly JudgedRun[]): BudgetVerdict {
   };
 }
 
-const TEXTS: Readonly<Record<string, (compared: Compared) => string>> = {
+const OUTPUT_RENDERERS: Readonly<Record<string, (compared: Compared) => string>> = {
   html: ({ first, others }) => comparePage(first, others),
-  junit: ({ others }) => junitComparison(others[0]!.summary, together(others)),
+  junit: ({ others }) => junitComparison(others[0]!.summary, mergeBudgetVerdicts(others)),
   md: ({ first, others }) =>
     others.map((other) => markdownComparison({ ...other, first: first.summary, second: other.summary })).join('\n'),
 };
 
 function openFile(text: string, isGate: boolean): Result<(compared: Compared) => void> {
   const [, name = text, path = ''] = /^([^=]*)=(.*)$/s.exec(text) ?? [];
-  const textOf = Object.hasOwn(TEXTS, name) ? TEXTS[name] : undefined;
+  const textOf = Object.hasOwn(OUTPUT_RENDERERS, name) ? OUTPUT_RENDERERS[name] : undefined;
   if (textOf === undefined)
     return fail({
       code: 'QUILT_OUT',
       message: `--out ${name}: compare does not support this output`,
-      hint: suggestion(name, Object.keys(TEXTS)),
+      hint: suggestion(name, Object.keys(OUTPUT_RENDERERS)),
     });
   if (name === 'junit' && !isGate)
     return fail({ code: 'QUILT_OUT', message: '--out junit: a budget is required', hint: 'add --max-worse 10%' });
@@ -77,13 +77,14 @@ async function readRuns(named: readonly string[], flags: Flags): Promise<Result<
   const { baseline } = flags;
   const [place = LATEST_RUN, ...more] = named;
   const runs: Result<ComparedRun>[] = [];
-  if (baseline !== undefined) runs.push(await withShelf(flags, readStarted(place)?.scenario, (shelf) => readBaseline(shelf, baseline)));
+  if (baseline !== undefined)
+    runs.push(await withBaselineStore(flags, readStartRecord(place)?.scenario, (shelf) => readBaseline(shelf, baseline)));
   for (const where of [place, ...more]) runs.push(await readRun(where, flags));
   return allOf(runs);
 }
 
 /** Includes the summaries exactly as they were recorded. */
-function jsonOf(runs: readonly ComparedRun[], others: readonly JudgedRun[]): string {
+function jsonOf(runs: readonly ComparedRun[], others: readonly EvaluatedRun[]): string {
   const [second, ...more] = others.map(({ budget, comparison }, index) => ({
     second: runs[index + 1]!.summary,
     ...(budget === null ? {} : { budget: { exitCode: EXIT[budget.exit], ...budget } }),
@@ -92,35 +93,35 @@ function jsonOf(runs: readonly ComparedRun[], others: readonly JudgedRun[]): str
   return JSON.stringify({ first: runs[0]!.summary, ...second, ...(more.length === 0 ? {} : { more }) });
 }
 
-async function compare(verb: Command): Promise<void> {
-  const flags = verb.opts<Flags>();
-  const { length } = verb.args;
+async function compare(cmd: Command): Promise<void> {
+  const flags = cmd.opts<Flags>();
+  const { length } = cmd.args;
   if (flags.baseline === undefined && length < 2)
-    verb.error(`error: missing required argument '${length === 0 ? 'first' : 'second'}', or --baseline NAME`);
+    cmd.error(`error: missing required argument '${length === 0 ? 'first' : 'second'}', or --baseline NAME`);
   if (length + (flags.baseline === undefined ? 0 : 1) > RUNS_MAX)
-    verb.error(`error: at most ${RUNS_MAX} runs can be compared; use quilt-swarm trend for more`);
-  const runs = await readRuns(verb.args, flags);
-  const allowance = readAllowance(flags);
+    cmd.error(`error: at most ${RUNS_MAX} runs can be compared; use quilt-swarm trend for more`);
+  const runs = await readRuns(cmd.args, flags);
+  const allowance = readRegressionLimits(flags);
   const files = allOf(flags.out.map((text) => openFile(text, hasBudget(flags))));
-  const wrong = [runs, allowance, files].flatMap((read) => (read.ok ? [] : read.problems));
-  if (!runs.ok || !allowance.ok || !files.ok) return finishWithProblems(wrong);
-  const secrets = verb.args.length === 0 ? secretsOf(LATEST_RUN) : verb.args.flatMap(secretsOf);
+  const problems = [runs, allowance, files].flatMap((read) => (read.ok ? [] : read.problems));
+  if (!runs.ok || !allowance.ok || !files.ok) return finishWithProblems(problems);
+  const secrets = cmd.args.length === 0 ? secretsOf(LATEST_RUN) : cmd.args.flatMap(secretsOf);
   const first = runWithoutSecrets(runs.value[0]!, secrets);
-  const judged = await judgeRuns(first, runs.value.slice(1), allowance.value, secrets);
-  if (!judged.ok) return finishWithProblems(judged.problems);
-  const others = judged.value;
+  const evaluated = await evaluateRuns(first, runs.value.slice(1), allowance.value, secrets);
+  if (!evaluated.ok) return finishWithProblems(evaluated.problems);
+  const others = evaluated.value;
   if (flags.json) out(jsonOf(runs.value, others));
   else {
-    const format = { color: wantsColor(flags.color), columns: columns(), isEndless: !isTty() };
+    const format = { color: wantsColor(flags.color), columns: columns(), isUnlimitedWidth: !isTty() };
     for (const { summary, budget, comparison } of others)
       write(`${renderComparison(first.summary, summary, format, budget, comparison).join('\n')}\n`);
   }
   for (const writeTo of files.value) writeTo({ first, others });
-  finish(together(others).exit);
+  finish(mergeBudgetVerdicts(others).exit);
 }
 
 export function command(): Command {
-  const verb: Command = new Command('compare')
+  const cmd: Command = new Command('compare')
     .description(
       'compare runs and show which differences are statistically significant; with --max-worse or --budget, fail on a regression',
     )
@@ -129,9 +130,9 @@ export function command(): Command {
     )
     .addArgument(new PathArgument('[second]', `run to compare with the reference (default with --baseline: ${LATEST_RUN})`))
     .addArgument(new PathArgument('[more...]', 'more runs to compare'))
-    .action(() => compare(verb));
-  for (const option of [...gateOptions(), ...s3Options()]) verb.addOption(option);
-  return verb
+    .action(() => compare(cmd));
+  for (const option of [...gateOptions(), ...s3Options()]) cmd.addOption(option);
+  return cmd
     .option('--out <name=file>', 'also write the comparison to html=FILE, junit=FILE or md=FILE; repeatable', collect, [])
     .option('--json', 'print the summaries, differences and budget results as JSON')
     .option('--no-color', 'disable colored output');

@@ -6,7 +6,7 @@ import { Argument, Command } from 'commander';
 import { write } from '../adapters/terminal.ts';
 import { completionScripts, type Shell } from './parts/completion-scripts.ts';
 import { runCommand } from './parts/finish.ts';
-import { verbs } from './parts/verbs.ts';
+import { commandTable } from './parts/verbs.ts';
 
 const INSTALL = `
 To install:
@@ -16,7 +16,7 @@ To install:
 
 async function print(shell: Shell): Promise<void> {
   const commands = [command()];
-  for (const verb of Object.values(verbs)) commands.push((await verb.load()).command());
+  for (const entry of Object.values(commandTable)) commands.push((await entry.load()).command());
   write(completionScripts[shell](commands));
 }
 

@@ -47,7 +47,7 @@ async function openConsole(where: string | undefined, flags: Flags): Promise<voi
     const folder = started();
     return watched.value ?? (folder === null ? null : localTarget(folder));
   };
-  const isAsked = isTty() && process.stdin.isTTY === true;
+  const isInteractive = isTty() && process.stdin.isTTY === true;
   const running = await startConsole({
     host: flags.listen.host,
     port: flags.listen.port,
@@ -59,14 +59,14 @@ async function openConsole(where: string | undefined, flags: Flags): Promise<voi
     keyPath: flags.key,
     sessionsPath: SESSIONS_PATH,
     forget: flags.forget === true,
-    nextLink: isAsked ? ENTER : RESTART,
+    nextLink: isInteractive ? ENTER : RESTART,
     // A run folder contains the operator's key; a ticket does not.
     canSteer: flags.key !== undefined || watched.value === null || watched.value.folder !== null,
   });
   if (!running.ok) return finishWithProblems(running.problems);
-  tellLinks(running.value, flags);
-  if (isAsked) err('press Enter for another link');
-  const stopListening = isAsked ? listenToLines(() => out(running.value.link())) : () => {};
+  printLinks(running.value, flags);
+  if (isInteractive) err('press Enter for another link');
+  const stopListening = isInteractive ? listenToLines(() => out(running.value.link())) : () => {};
   await new Promise<void>((resolve) => {
     for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(name, () => resolve());
   });
@@ -77,7 +77,7 @@ async function openConsole(where: string | undefined, flags: Flags): Promise<voi
   finish('pass');
 }
 
-function tellLinks(page: RunningConsole, { share, token, operatorToken }: Flags): void {
+function printLinks(page: RunningConsole, { share, token, operatorToken }: Flags): void {
   out(page.link());
   err('open this link in a browser; it works once and expires in ten minutes');
   if (share === true) {

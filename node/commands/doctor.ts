@@ -8,10 +8,10 @@
 import { spawnSync } from 'node:child_process';
 import { Command, Option } from 'commander';
 import { childEnvironment, isCi } from '../adapters/environment.ts';
-import { err, out, tell } from '../adapters/terminal.ts';
+import { err, out, print } from '../adapters/terminal.ts';
 import { type ArtifactFlags, artifactsOption, openWorkingStore, s3Options } from './parts/artifact-store.ts';
-import { examineClouds, isBroken, leastRights, showClouds } from './parts/doctor-clouds.ts';
-import { examine, type Finding, findExecutable } from './parts/doctor-parts.ts';
+import { examineClouds, isBroken, minimumPermissionsText, showClouds } from './parts/doctor-clouds.ts';
+import { type DoctorFinding, findExecutable, runDoctorChecks } from './parts/doctor-parts.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
 import { aliased } from './parts/flag-aliases.ts';
 import { type SourceFlags, sourceOptions } from './parts/source-flags.ts';
@@ -40,7 +40,7 @@ function areKnownToApt(names: readonly string[]): boolean {
 const withoutManuals = ['-o', 'Dpkg::Options::=--path-exclude=/usr/share/man/*'];
 
 /** Installs the packages of missing components. After a failure, the findings still show the component as missing. */
-function install(missing: readonly Finding[], isForOneRun: boolean): void {
+function install(missing: readonly DoctorFinding[], isForOneRun: boolean): void {
   const packages = [...new Set(missing.flatMap(({ debianPackage }) => debianPackage?.split(' ') ?? []))];
   if (packages.length === 0) return;
   if (findExecutable('apt-get') === undefined || process.getuid?.() !== 0) {
@@ -52,28 +52,28 @@ function install(missing: readonly Finding[], isForOneRun: boolean): void {
   if (!aptGet('install', ...how, ...packages)) err(`doctor: apt-get could not install ${packages.join(' ')}`);
 }
 
-function stateOf({ isOk, isRequired }: Finding): string {
+function stateOf({ isOk, isRequired }: DoctorFinding): string {
   if (isOk) return 'ok';
   return isRequired ? 'BROKEN' : 'missing';
 }
 
-function remedyOf({ debianPackage, remedy }: Finding): string {
+function hintOf({ debianPackage, remedy }: DoctorFinding): string {
   return debianPackage === undefined ? (remedy ?? '') : `quilt-swarm doctor --install (Debian package ${debianPackage})`;
 }
 
-function show(findings: readonly Finding[]): void {
+function show(findings: readonly DoctorFinding[]): void {
   for (const finding of findings) {
-    tell(`${stateOf(finding).padEnd(8)}${finding.name.padEnd(12)}${finding.detail}`);
+    print(`${stateOf(finding).padEnd(8)}${finding.name.padEnd(12)}${finding.detail}`);
     if (finding.isOk) continue;
-    tell(`${''.padEnd(20)}impact: ${finding.cost}`);
-    tell(`${''.padEnd(20)}fix:    ${remedyOf(finding)}`);
+    print(`${''.padEnd(20)}impact: ${finding.cost}`);
+    print(`${''.padEnd(20)}fix:    ${hintOf(finding)}`);
   }
   const broken = findings.filter(({ isOk, isRequired }) => !isOk && isRequired);
   const missing = findings.filter(({ isOk, isRequired }) => !isOk && !isRequired);
-  tell('');
-  if (broken.length > 0) tell(`broken: ${broken.map(({ name }) => name).join(', ')}; quilt-swarm cannot run here until that is fixed`);
-  else if (missing.length > 0) tell(`ready; optional components are missing: ${missing.map(({ name }) => name).join(', ')}`);
-  else tell('ready; nothing is missing');
+  print('');
+  if (broken.length > 0) print(`broken: ${broken.map(({ name }) => name).join(', ')}; quilt-swarm cannot run here until that is fixed`);
+  else if (missing.length > 0) print(`ready; optional components are missing: ${missing.map(({ name }) => name).join(', ')}`);
+  else print('ready; nothing is missing');
 }
 
 interface Options extends Omit<ArtifactFlags, 'artifactsEvery'>, SourceFlags {
@@ -87,7 +87,7 @@ interface Options extends Omit<ArtifactFlags, 'artifactsEvery'>, SourceFlags {
 
 async function doctorClouds({ cloud, rights, json }: Options): Promise<void> {
   if (rights === true) {
-    const text = await leastRights(cloud);
+    const text = await minimumPermissionsText(cloud);
     return text.ok ? out(text.value) : finishWithProblems(text.problems);
   }
   const examined = await examineClouds(cloud);
@@ -108,26 +108,26 @@ async function doctor(options: Options): Promise<void> {
     return doctorSources(options, options.json === true);
   }
   const forTests = options.forTests === true;
-  let findings = await examine(forTests);
+  let findings = await runDoctorChecks(forTests);
   if (options.install === true && findings.some(({ isOk }) => !isOk)) {
     install(
       findings.filter(({ isOk }) => !isOk),
       forTests && isCi(),
     );
-    findings = await examine(forTests);
+    findings = await runDoctorChecks(forTests);
   }
   const isReady = findings.every(({ isOk, isRequired }) => isOk || !isRequired);
   const opened = await openWorkingStore({ ...options, artifactsEvery: 0 });
   const artifacts = opened.ok ? [] : opened.problems;
   if (options.json === true) out(JSON.stringify({ ready: isReady && opened.ok, parts: findings, artifacts }, null, 2));
   else show(findings);
-  if (options.json !== true && opened.ok && opened.value !== undefined) tell(`the artifact store ${opened.value.store.address} works`);
+  if (options.json !== true && opened.ok && opened.value !== undefined) print(`the artifact store ${opened.value.store.address} works`);
   if (!isReady) finish('internalFault');
   else if (!opened.ok) finishWithProblems(artifacts);
 }
 
 export function command(): Command {
-  const verb = new Command('doctor')
+  const cli = new Command('doctor')
     .description('check this machine for missing programs and limits, and show which features they affect')
     .option('--install', 'install missing Debian packages (requires root and apt-get)')
     .option('--for-tests', 'also check the programs that the test suite of quilt-swarm needs')
@@ -148,9 +148,9 @@ export function command(): Command {
     )
     .option('--json', 'print the findings as JSON')
     .action(doctor);
-  for (const option of [artifactsOption(), ...s3Options()]) verb.addOption(option);
-  for (const option of sourceOptions()) verb.addOption(option.conflicts(['cloud', 'scout', 'install']));
-  return verb;
+  for (const option of [artifactsOption(), ...s3Options()]) cli.addOption(option);
+  for (const option of sourceOptions()) cli.addOption(option.conflicts(['cloud', 'scout', 'install']));
+  return cli;
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -4,17 +4,17 @@
 
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
-import { err, tell } from '../adapters/terminal.ts';
+import { err, print } from '../adapters/terminal.ts';
 import type { Problem } from '../base/errors.ts';
-import { isOpen } from '../goblin/plays.ts';
-import type { Play, PlayHost } from '../goblin/types.ts';
-import { askFor, type ControlTarget, findTarget } from './parts/control-client.ts';
-import { healOrder, makeOrderId } from './parts/fault-orders.ts';
+import { isInjectionOpen } from '../goblin/plays.ts';
+import type { Injection, InjectionHost } from '../goblin/types.ts';
+import { type ControlTarget, findTarget, queryNode } from './parts/control-client.ts';
+import { buildHealCommand, makeCommandId } from './parts/fault-orders.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
-import { followPlays, runOption } from './parts/follow-plays.ts';
-import { keyOption, sendOrder } from './parts/give-order.ts';
+import { followInjections, runOption } from './parts/follow-plays.ts';
+import { keyOption, sendOperatorCommand } from './parts/give-order.ts';
 import { healHost, journalFolder } from './parts/host-hands.ts';
-import { deedLines } from './parts/play-view.ts';
+import { hostResultLines } from './parts/play-view.ts';
 
 interface Flags {
   readonly here?: boolean;
@@ -23,7 +23,7 @@ interface Flags {
   readonly key?: string;
 }
 
-const ON_THE_HOST = 'to heal a host without a swarm or key, run quilt-swarm heal --here on it';
+const HEAL_HERE_HINT = 'to heal a host without a swarm or key, run quilt-swarm heal --here on it';
 
 async function healHere(journal?: string): Promise<void> {
   if (journal !== undefined && !existsSync(journal))
@@ -32,43 +32,43 @@ async function healHere(journal?: string): Promise<void> {
     ]);
   const leftovers = await healHost(journal);
   if (!leftovers.ok) return finishWithProblems(leftovers.problems, 'faultNotReverted');
-  if (leftovers.value.length === 0) tell(`no faults remain on this host, according to the journal ${journal ?? journalFolder()}`);
+  if (leftovers.value.length === 0) print(`no faults remain on this host, according to the journal ${journal ?? journalFolder()}`);
   for (const { name, runId, touched, outcome } of leftovers.value) {
-    const deed = { state: outcome.is, touched, why: outcome.why ?? '', commands: outcome.is === 'stuck' ? outcome.commands : [] };
-    for (const line of deedLines(`${name} of run ${runId}`, deed)) tell(line);
+    const result = { state: outcome.is, touched, why: outcome.why ?? '', commands: outcome.is === 'stuck' ? outcome.commands : [] };
+    for (const line of hostResultLines(`${name} of run ${runId}`, result)) print(line);
     if (outcome.is === 'stuck') finish('faultNotReverted');
   }
 }
 
-const isInDoubt = ({ state }: PlayHost): boolean => state !== 'healed' && state !== 'refused';
+const isInDoubt = ({ state }: InjectionHost): boolean => state !== 'healed' && state !== 'refused';
 /** An instantaneous fault leaves nothing to revert, even on a host that never confirmed it. */
-const mayBeBroken = ({ forMs, hosts }: Play): boolean =>
+const mayBeBroken = ({ forMs, hosts }: Injection): boolean =>
   hosts.some((host) => isInDoubt(host) && (forMs > 0 || host.state !== 'unconfirmed'));
 
 async function healSwarm(target: ControlTarget, name: string | null, key: string | undefined): Promise<void> {
-  const given = await sendOrder(target, key, (status) => healOrder(status, makeOrderId(), name));
+  const given = await sendOperatorCommand(target, key, (status) => buildHealCommand(status, makeCommandId(), name));
   if (!given.ok) return finishWithProblems(given.problems);
   const { runId, plays: before = [] } = given.value;
-  const ids = before.filter((play) => (name === null || play.name === name) && mayBeBroken(play)).map(({ id }) => id);
-  if (ids.length === 0) return tell(`run ${runId}: ${name === null ? 'no fault is active' : `${name} is not active`}`);
+  const ids = before.filter((injection) => (name === null || injection.name === name) && mayBeBroken(injection)).map(({ id }) => id);
+  if (ids.length === 0) return print(`run ${runId}: ${name === null ? 'no fault is active' : `${name} is not active`}`);
   err(`run ${runId}: requested to heal ${name ?? 'everything'}`);
-  const { plays, unknown } = await followPlays(target, { ids, isOver: ({ hosts }) => !hosts.some(isOpen), isHealing: true });
-  if (unknown !== null) finishWithProblems([{ code: 'QUILT_FAULT_UNKNOWN', message: unknown, hint: ON_THE_HOST }], 'faultNotReverted');
+  const { plays, unknown } = await followInjections(target, { ids, isOver: ({ hosts }) => !hosts.some(isInjectionOpen), isHealing: true });
+  if (unknown !== null) finishWithProblems([{ code: 'QUILT_FAULT_UNKNOWN', message: unknown, hint: HEAL_HERE_HINT }], 'faultNotReverted');
   else if (plays.some(mayBeBroken)) finish('faultNotReverted');
 }
 
-async function heal(name: string | undefined, flags: Flags, verb: Command): Promise<void> {
-  if (flags.here && name !== undefined) verb.error('error: --here heals all faults on this host and takes no name');
+async function heal(name: string | undefined, flags: Flags, cli: Command): Promise<void> {
+  if (flags.here && name !== undefined) cli.error('error: --here heals all faults on this host and takes no name');
   if (flags.here) return healHere(flags.journal);
   const target = await findTarget(flags.run);
-  const status = target.ok ? await askFor(target.value, { ask: 'status' }) : target;
+  const status = target.ok ? await queryNode(target.value, { ask: 'status' }) : target;
   if (target.ok) {
     if (status.ok) await healSwarm(target.value, name ?? null, flags.key);
     await target.value.close();
   }
   if (status.ok) return;
   if ((name ?? flags.run) !== undefined)
-    return finishWithProblems(status.problems.map((each): Problem => ({ ...each, hint: ON_THE_HOST })));
+    return finishWithProblems(status.problems.map((each): Problem => ({ ...each, hint: HEAL_HERE_HINT })));
   err('no swarm is running in this folder (select another with --run): healing this host');
   return healHere();
 }

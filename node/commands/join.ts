@@ -7,17 +7,17 @@ import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
 import { environmentVariable } from '../adapters/environment.ts';
-import { NOTICE_VENDORS, type NoticeVendor, watchNotices } from '../adapters/interruption-notice.ts';
+import { NOTICE_PROVIDERS, type NoticeProvider, watchInterruptionNotices } from '../adapters/interruption-notice.ts';
 import { err } from '../adapters/terminal.ts';
 import type { Problem } from '../base/errors.ts';
-import { words } from '../base/shell-words.ts';
+import { shellJoin } from '../base/shell-words.ts';
 import type { MachinePrice } from '../report/spending.ts';
 import type { NodeProcess } from '../runtime/node-contract.ts';
 import { RUN_FILES } from '../runtime/run-folder.ts';
 import { createRuntimeClock } from '../runtime/runtime-clock.ts';
 import { type ArtifactFlags, artifactOptions, openChosenStore, storeProblems } from './parts/artifact-store.ts';
 import { composeNode } from './parts/compose-node.ts';
-import { type ConsoleFlags, consoleOptions, consoleProblems, consoleWords } from './parts/console-flags.ts';
+import { type ConsoleFlags, consoleOptions, consoleProblems, withConsoleDefault } from './parts/console-flags.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from './parts/finish.ts';
 import { readTicket, settingsOf, watchJoining } from './parts/joining.ts';
 import { openNodeConsole } from './parts/node-console.ts';
@@ -38,7 +38,7 @@ interface JoinOptions extends ArtifactFlags, ConsoleFlags, OutputFlags {
   usdPerGb?: number;
   paidSince?: number;
   extras?: string;
-  watchNotice?: NoticeVendor;
+  watchNotice?: NoticeProvider;
   behindNat?: true;
   asSeed?: true;
   spare?: true;
@@ -46,29 +46,29 @@ interface JoinOptions extends ArtifactFlags, ConsoleFlags, OutputFlags {
 }
 
 /** Part of the interruption notice period that is reserved for uploading the last windows and artifacts. */
-const NOTICE_REST_MS = 15_000;
+const NOTICE_RESERVE_MS = 15_000;
 
-function leaveOnNotice(node: NodeProcess, vendor: NoticeVendor): () => void {
-  return watchNotices({
-    vendor,
+function leaveOnNotice(node: NodeProcess, provider: NoticeProvider): () => void {
+  return watchInterruptionNotices({
+    provider,
     environment: environmentVariable,
     wallNowMs,
     after: createRuntimeClock(monotonicNowMs, wallNowMs).after,
-    onNotice({ reason, leftMs }) {
+    onNotice({ reason, remainingMs }) {
       err(`leaving: ${reason}`);
-      node.signal('leave', { reason, graceMsMax: Math.max(0, leftMs - NOTICE_REST_MS) });
+      node.signal('leave', { reason, graceMsMax: Math.max(0, remainingMs - NOTICE_RESERVE_MS) });
     },
   });
 }
 
 /** Artifact problems do not stop the load. The node prints a warning, and the report shows the gap. */
-function sayUnstored(problems: readonly Problem[]): void {
+function warnArtifactsNotStored(problems: readonly Problem[]): void {
   for (const { message, hint } of problems) err(`artifacts remain on this machine: ${message} (${hint ?? 'the upload will be retried'})`);
 }
 
 async function joinSwarm(argument: string | undefined, options: JoinOptions): Promise<void> {
-  const wrong = consoleProblems(options);
-  if (wrong.length > 0) return finishWithProblems(wrong);
+  const problems = consoleProblems(options);
+  if (problems.length > 0) return finishWithProblems(problems);
   const ticket = readTicket(await ticketArgument(argument, options.withParent === true), 'join');
   if (!ticket.ok) return finishWithProblems(ticket.problems);
   const { swarmId } = ticket.value;
@@ -77,7 +77,7 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
   const dataFolder = options.data ?? join('.quilt', `${swarmId}-${process.pid}`);
   const cores = options.cores ?? machineCores();
   const artifacts = await openChosenStore(options);
-  if (!artifacts.ok) sayUnstored(artifacts.problems);
+  if (!artifacts.ok) warnArtifactsNotStored(artifacts.problems);
   const outputs = await openOutputs(options, { keepsRun: false });
   forgetHeaders();
   if (!outputs.ok) return finishWithProblems(outputs.problems);
@@ -107,16 +107,16 @@ async function joinSwarm(argument: string | undefined, options: JoinOptions): Pr
   else leaveOnSignals(node);
   err(`joining swarm ${swarmId} as ${node.self}; data in ${dataFolder}`);
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
-  if (artifacts.ok) void storeProblems(artifacts.value).then(sayUnstored);
+  if (artifacts.ok) void storeProblems(artifacts.value).then(warnArtifactsNotStored);
   const watch = watchJoining(composed.value, swarmId);
-  const closeConsole = await openNodeConsole(options, { folder: dataFolder, canSteer: false, say: err });
+  const closeConsole = await openNodeConsole(options, { folder: dataFolder, canSteer: false, print: err });
   const stopNotices = options.watchNotice === undefined ? () => {} : leaveOnNotice(node, options.watchNotice);
   const { exit, message } = await exited;
   stopNotices();
   await closeConsole();
-  watch.sayLeft({ exit, message });
+  watch.reportLeft({ exit, message });
   const reportFolder = join(dataFolder, 'report');
-  if (existsSync(join(reportFolder, RUN_FILES.summary))) err(`report: ${words('quilt-swarm', 'report', reportFolder)}`);
+  if (existsSync(join(reportFolder, RUN_FILES.summary))) err(`report: ${shellJoin('quilt-swarm', 'report', reportFolder)}`);
   finish(exit);
 }
 
@@ -141,7 +141,7 @@ export function command(): Command {
       new Option(
         '--watch-notice <provider>',
         'hand over the load and leave on a spot interruption notice from this cloud provider; implies --spare',
-      ).choices(NOTICE_VENDORS),
+      ).choices(NOTICE_PROVIDERS),
     )
     .option('--behind-nat', 'make only outbound connections; other nodes reach this one through the seeds')
     .option('--as-seed', 'join as another seed, which relays and is preferred as a voter but generates no load (see seed --seeds)')
@@ -155,4 +155,4 @@ export function command(): Command {
   return join;
 }
 
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), consoleWords(argv));
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), withConsoleDefault(argv));

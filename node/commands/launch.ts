@@ -13,37 +13,37 @@ import { chooseRuntime } from '../../bootstrap/bundle-runtime.ts';
 import { bundlePaths } from '../../bootstrap/bundle-server.ts';
 import { validateParts } from '../../bootstrap/fleet.ts';
 import type { FleetPart } from '../../bootstrap/fleet-record.ts';
-import { INSTANCES_MAX, type MachineRequest, parseLaunchRequests } from '../../bootstrap/launch-request.ts';
+import { INSTANCES_MAX, type InstanceRequest, parseLaunchRequests } from '../../bootstrap/launch-request.ts';
 import { type ProgramBundle, packProgram } from '../../bootstrap/program-bundle.ts';
 import { err } from '../adapters/terminal.ts';
 import { ok, type Problem, type Result } from '../base/errors.ts';
-import { cutForNodes } from '../plan/cut-for-nodes.ts';
+import { shardForNodes } from '../plan/cut-for-nodes.ts';
 import { dropRunFolder, RUN_FILES } from '../runtime/run-folder.ts';
 import { builtProgram } from './bundle.ts';
-import { artifactWords, asUsedHere, openWorkingStore } from './parts/artifact-store.ts';
+import { artifactArgs, openWorkingStore, resolveArtifactFlags } from './parts/artifact-store.ts';
 import { type OpenClouds, openClouds } from './parts/clouds.ts';
 import { composeSeed, type Seed, type SeedInit, saveTicket } from './parts/compose-seed.ts';
-import { consoleWords } from './parts/console-flags.ts';
+import { withConsoleDefault } from './parts/console-flags.ts';
 import { missingRoles } from './parts/evidence-role.ts';
 import type { Extras } from './parts/extras.ts';
 import { finishWithProblems, runCommand, wholeNumber } from './parts/finish.ts';
-import { foreignMachines } from './parts/foreign-machines.ts';
+import { checkInstancePlatforms } from './parts/foreign-machines.ts';
 import { gateOptions } from './parts/gate-flags.ts';
-import { holdLaunch } from './parts/hold-launch.ts';
-import { committeeOrders, joinCommittee, originsFor, seedAddressOf, uploadToCommittee } from './parts/launch-committee.ts';
-import { agreeToCost, costOfLaunch } from './parts/launch-cost.ts';
-import { abandon, orderCommittee, runOnFleet } from './parts/launch-fleet.ts';
+import { handleLaunchInterrupts } from './parts/hold-launch.ts';
+import { committeeRequests, joinCommittee, originsFor, seedAddressOf, uploadToCommittee } from './parts/launch-committee.ts';
+import { confirmCost, costOfLaunch } from './parts/launch-cost.ts';
+import { abandonLaunch, launchCommittee, runOnFleet } from './parts/launch-fleet.ts';
 import { hostArgument, loopbackWarning } from './parts/launch-host.ts';
-import { committeeOf, countOf, isFar, layOut, layoutLines, layoutOptions, loadOf } from './parts/launch-layout.ts';
-import { LOOPBACK, NO_HOST, type OrderContext, orderOf, partsOf } from './parts/launch-orders.ts';
+import { committeeOf, hasRemoteInstances, instanceCountOf, layoutLines, layoutOptions, loadOf, planLayout } from './parts/launch-layout.ts';
+import { fleetPartsOf, type LaunchRequestContext, LOOPBACK, NO_HOST, toCloudLaunchRequest } from './parts/launch-orders.ts';
 import { BUNDLE_PORT, MESH_PORT, serveProgram } from './parts/launch-ports.ts';
-import type { Flags, Launch, Steered, WrittenFlags } from './parts/launch-types.ts';
-import { machineOptions, machinesFor } from './parts/machine-mix.ts';
-import { createMachinesEnd, terminateAndRethrow } from './parts/machines-end.ts';
+import type { ControlledRun, LaunchContext, LaunchFlags, RawLaunchFlags } from './parts/launch-types.ts';
+import { instanceOptions, selectInstances } from './parts/machine-mix.ts';
+import { createLaunchTeardown, terminateAndRethrow } from './parts/machines-end.ts';
 import { openNodeConsole } from './parts/node-console.ts';
 import { joinWithinOption, maxCostOption, runFolderOption } from './parts/node-options.ts';
 import { makeRunId, makeSwarm } from './parts/operator.ts';
-import { headersSet, openOutputs, outputWords, sendsFromNodes } from './parts/outputs.ts';
+import { headersSet, openOutputs, outputArgs, sendsFromNodes } from './parts/outputs.ts';
 import { PathArgument } from './parts/path-argument.ts';
 import { prepareRun } from './parts/prepare-run.ts';
 import { programVersion } from './parts/program-version.ts';
@@ -58,32 +58,32 @@ type Program = ProgramBundle & { readonly version: string };
 
 export async function launch(
   file: string,
-  written: WrittenFlags,
+  rawFlags: RawLaunchFlags,
   extras: Extras,
-  words: readonly string[],
-  steered?: Steered,
+  argv: readonly string[],
+  controlled?: ControlledRun,
 ): Promise<void> {
-  const prepared = steered === undefined ? await prepareRun(file, written, extras) : ok(steered.prepared);
-  const load = prepared.ok ? await machinesFor(prepared.value, written) : parseLaunchRequests(written.on);
+  const prepared = controlled === undefined ? await prepareRun(file, rawFlags, extras) : ok(controlled.prepared);
+  const load = prepared.ok ? await selectInstances(prepared.value, rawFlags) : parseLaunchRequests(rawFlags.on);
   const layout =
     prepared.ok && load.ok
-      ? layOut(steered?.atMost ?? prepared.value, load.value, { ...written, isLedBySeed: steered !== undefined })
+      ? planLayout(controlled?.peak ?? prepared.value, load.value, { ...rawFlags, isLedBySeed: controlled !== undefined })
       : null;
   const named = layout?.ok ? layout.value.requests : load.ok ? load.value : [];
   const clouds = await openClouds(named.map(({ cloud }) => cloud));
-  const foreign = await foreignMachines(named);
+  const foreign = await checkInstancePlatforms(named);
   const wrong = [...[load, layout, prepared, clouds].flatMap((result) => (result?.ok === false ? result.problems : [])), ...foreign];
   if (!layout?.ok || !prepared.ok || !clouds.ok || foreign.length > 0) return finishWithProblems([...new Set(wrong)]);
   const { requests } = layout.value;
-  const far = isFar(requests);
+  const isRemote = hasRemoteInstances(requests);
   const hasCommittee = committeeOf(requests).length > 0;
-  const runtime = chooseRuntime(!far);
+  const runtime = chooseRuntime(!isRemote);
   if (!runtime.ok) return finishWithProblems(runtime.problems);
-  const isOpen = written.host !== undefined || (far && hasCommittee);
-  const flags: Flags = { ...written, meshPort: written.meshPort ?? (isOpen ? MESH_PORT : 0) };
-  if (far && !isOpen) return finishWithProblems([NO_HOST]);
-  if (far && hasCommittee && !hasTwoPorts(flags)) return finishWithProblems([COMMITTEE_PORTS]);
-  if (far && flags.artifacts?.startsWith('dir:')) return finishWithProblems([FAR_FOLDER]);
+  const isOpen = rawFlags.host !== undefined || (isRemote && hasCommittee);
+  const flags: LaunchFlags = { ...rawFlags, meshPort: rawFlags.meshPort ?? (isOpen ? MESH_PORT : 0) };
+  if (isRemote && !isOpen) return finishWithProblems([NO_HOST]);
+  if (isRemote && hasCommittee && !hasTwoPorts(flags)) return finishWithProblems([COMMITTEE_PORTS]);
+  if (isRemote && flags.artifacts?.startsWith('dir:')) return finishWithProblems([REMOTE_ARTIFACTS_FOLDER]);
   if (sharesPort(requests, flags)) return finishWithProblems([SHARED_PORT]);
   const gate = await runGateOf(file, flags);
   if (!gate.ok) return finishWithProblems(gate.problems);
@@ -91,25 +91,25 @@ export async function launch(
   if (roles.problems.length > 0) return finishWithProblems(roles.problems);
   const artifacts = await openWorkingStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
-  const refused = await refusedByVendors(clouds.value, requests, flags);
+  const refused = await validateWithProviders(clouds.value, requests, flags);
   if (refused.length > 0) return finishWithProblems(refused);
   for (const note of roles.notes) err(note);
-  const isRented = requests.some(({ cloud }) => clouds.value.typeOf(cloud).boot === 'cloud-init');
-  if (flags.host?.isLoopback && isRented && !hasCommittee) err(loopbackWarning(flags.host));
-  if (steered === undefined) for (const line of layoutLines(layout.value)) err(line);
+  const hasCloudInstances = requests.some(({ cloud }) => clouds.value.typeOf(cloud).boot === 'cloud-init');
+  if (flags.host?.isLoopback && hasCloudInstances && !hasCommittee) err(loopbackWarning(flags.host));
+  if (controlled === undefined) for (const line of layoutLines(layout.value)) err(line);
   if (hasCommittee && flags.host !== undefined) err('--host is not used: with a committee, no instance connects to this machine');
   const limits = { joinWithinMs: flags.joinWithin, wallMsMax: flags.maxWall, maxCostUsd: flags.maxCost };
-  const cost = costOfLaunch(steered?.atMost ?? prepared.value, requests, flags.reserveAddresses === true, limits);
-  const disagreed = await agreeToCost(cost, flags);
+  const cost = costOfLaunch(controlled?.peak ?? prepared.value, requests, flags.reserveAddresses === true, limits);
+  const disagreed = await confirmCost(cost, flags);
   if (disagreed.length > 0) return finishWithProblems(disagreed);
   const outputs = await openOutputs(flags, { keepsRun: true });
   if (!outputs.ok) return finishWithProblems(outputs.problems);
-  if (far && sendsFromNodes(flags)) sayUnsentHeaders();
+  if (isRemote && sendsFromNodes(flags)) warnUnsentHeaders();
   const isInterrupted = holdSignals();
   const started = startRunFolder(flags.runFolder, prepared.value.scenario.name, {
     verb: 'launch',
     scenario: file,
-    words,
+    words: argv,
     variables: flags.variable,
     with: [...flags.with],
     on: [...flags.on],
@@ -118,17 +118,17 @@ export async function launch(
     machinesMax: flags.machinesMax,
     seedOn: [...flags.seedOn],
     reserveAddresses: flags.reserveAddresses === true,
-    host: flags.host?.inUrl ?? null,
+    host: flags.host?.urlHost ?? null,
     maxCostUsd: flags.maxCost ?? null,
   });
   if (!started.ok) return finishWithProblems(started.problems);
   const values = {
-    prepared: cutForNodes(prepared.value, countOf(loadOf(requests))),
+    prepared: shardForNodes(prepared.value, instanceCountOf(loadOf(requests))),
     ...layout.value,
     runId: makeRunId(),
     clouds: clouds.value,
     gate: gate.value,
-    steered,
+    controlled,
     openConsole: openNodeConsole,
     artifacts: artifacts.value,
     outputs: outputs.value,
@@ -136,8 +136,8 @@ export async function launch(
   await withBundle(
     {
       ...values,
-      flags: { ...flags, ...(await asUsedHere(flags)) },
-      written,
+      flags: { ...flags, ...(await resolveArtifactFlags(flags)) },
+      rawFlags,
       lifeMs: cost.lifeMs,
       committeeExtraMs: cost.committeeExtraMs,
       runFolder: started.value,
@@ -154,9 +154,10 @@ const COMMITTEE_PORTS: Problem = {
   hint: 'change --mesh-port or --bundle-port, or leave both out',
 };
 
-const hasTwoPorts = ({ meshPort, bundlePort = BUNDLE_PORT }: Flags): boolean => meshPort > 0 && bundlePort > 0 && meshPort !== bundlePort;
+const hasTwoPorts = ({ meshPort, bundlePort = BUNDLE_PORT }: LaunchFlags): boolean =>
+  meshPort > 0 && bundlePort > 0 && meshPort !== bundlePort;
 
-const FAR_FOLDER: Problem = {
+const REMOTE_ARTIFACTS_FOLDER: Problem = {
   code: 'QUILT_LAUNCH_ARTIFACTS',
   message: 'cloud instances cannot write to a folder on this machine: --artifacts dir: only works with the local provider',
   hint: 'use --artifacts s3://BUCKET/PREFIX; instances access it with their IAM role, because user data holds no secrets',
@@ -168,17 +169,17 @@ const SHARED_PORT: Problem = {
   hint: 'use --metrics-listen 0 to pick free ports; each node prints its port',
 };
 
-const sharesPort = (requests: readonly MachineRequest[], { metricsListen }: Flags): boolean =>
+const sharesPort = (requests: readonly InstanceRequest[], { metricsListen }: LaunchFlags): boolean =>
   metricsListen !== undefined && metricsListen.port !== 0 && requests.some(({ cloud }) => cloud === 'local');
 
 /** Headers may hold secrets, which never go into user data. */
-function sayUnsentHeaders(): void {
+function warnUnsentHeaders(): void {
   for (const name of headersSet())
     err(`${name} is not passed to cloud instances, so they send metrics without it (node/outputs/README.md)`);
 }
 
 /** `isInterrupted` reports a signal since the run folder was created. Nothing has been provisioned at this point. */
-async function withBundle(plan: Launch, isInterrupted: () => boolean): Promise<void> {
+async function withBundle(plan: LaunchContext, isInterrupted: () => boolean): Promise<void> {
   const outPath = join(plan.runFolder, 'program.tar.gz');
   const built = builtProgram(plan.runFolder);
   const packed = built.ok
@@ -205,21 +206,21 @@ async function withBundle(plan: Launch, isInterrupted: () => boolean): Promise<v
 const makeToken = (): string => randomBytes(16).toString('hex');
 
 /** Instances download the program from this machine and join through it. */
-async function withOwnSeed(asked: Launch, program: Program, isInterrupted: () => boolean): Promise<void> {
-  const { requests, written, runFolder } = asked;
-  const { host } = written;
+async function withOwnSeed(asked: LaunchContext, program: Program, isInterrupted: () => boolean): Promise<void> {
+  const { requests, rawFlags, runFolder } = asked;
+  const { host } = rawFlags;
   const served = await serveProgram(
-    { bundle: program, host: host?.anywhere ?? LOOPBACK, token: makeToken(), machines: countOf(requests) },
-    { meshPort: written.meshPort, bundlePort: written.bundlePort, isFar: host !== undefined },
+    { bundle: program, host: host?.listenHost ?? LOOPBACK, token: makeToken(), machines: instanceCountOf(requests) },
+    { meshPort: rawFlags.meshPort, bundlePort: rawFlags.bundlePort, isRemote: host !== undefined },
   );
   if (!served.ok) return finishWithProblems(served.problems);
   const { server, meshPort } = served.value;
   const plan = { ...asked, flags: { ...asked.flags, meshPort } };
   try {
     const seed = await startSeed(plan, program, {
-      listen: [`${host?.anywhereInMesh ?? `/ip4/${LOOPBACK}`}/tcp/${meshPort}`],
-      announce: host === undefined ? [] : [`${host.inMesh}/tcp/${meshPort}`],
-      witnesses: 1 + countOf(requests.filter(({ isSeed }) => isSeed)),
+      listen: [`${host?.listenMultiaddrPrefix ?? `/ip4/${LOOPBACK}`}/tcp/${meshPort}`],
+      announce: host === undefined ? [] : [`${host.multiaddrPrefix}/tcp/${meshPort}`],
+      witnesses: 1 + instanceCountOf(requests.filter(({ isSeed }) => isSeed)),
       isPatient: host !== undefined,
     });
     if (!seed.ok) return finishWithProblems(seed.problems);
@@ -227,10 +228,10 @@ async function withOwnSeed(asked: Launch, program: Program, isInterrupted: () =>
       await leaveEarly(seed.value, plan.flags);
       return dropRunFolder(runFolder);
     }
-    const originsOf = (): string[] => [`http://${host?.inUrl ?? LOOPBACK}:${server.port}`];
-    const parts = partsOf({ ...orderContext(plan, program), requests, ticket: seed.value.ticket, paths: server, originsOf });
-    if (!parts.ok) return await abandon(seed.value, parts.problems);
-    await runOnFleet(plan, { seed: seed.value, parts: parts.value, launching: holdLaunch(plan.clouds.fleet.sleep), server });
+    const originsOf = (): string[] => [`http://${host?.urlHost ?? LOOPBACK}:${server.port}`];
+    const parts = fleetPartsOf({ ...requestContext(plan, program), requests, ticket: seed.value.ticket, paths: server, originsOf });
+    if (!parts.ok) return await abandonLaunch(seed.value, parts.problems);
+    await runOnFleet(plan, { seed: seed.value, parts: parts.value, launching: handleLaunchInterrupts(plan.clouds.fleet.sleep), server });
   } finally {
     await server.close();
   }
@@ -240,13 +241,13 @@ async function withOwnSeed(asked: Launch, program: Program, isInterrupted: () =>
  * The committee starts first and receives the program from this machine. Load instances download it from the committee
  * and join through it.
  */
-async function withCommittee(plan: Launch, program: Program, isInterrupted: () => boolean): Promise<void> {
+async function withCommittee(plan: LaunchContext, program: Program, isInterrupted: () => boolean): Promise<void> {
   const { requests, flags, clouds, lifeMs, committeeExtraMs } = plan;
-  const context = orderContext(plan, program);
+  const context = requestContext(plan, program);
   const waitMs = flags.joinWithin;
   const token = makeToken();
   const paths = await bundlePaths(program, token);
-  const members = await committeeOrders({ ...context, lifeMs: lifeMs + committeeExtraMs }, committeeOf(requests), {
+  const members = await committeeRequests({ ...context, lifeMs: lifeMs + committeeExtraMs }, committeeOf(requests), {
     bundlePort: flags.bundlePort,
     waitMs,
   });
@@ -255,11 +256,11 @@ async function withCommittee(plan: Launch, program: Program, isInterrupted: () =
     dropRunFolder(plan.runFolder);
     return leaveEarly(null, flags);
   }
-  const launching = holdLaunch(clouds.fleet.sleep);
+  const launching = handleLaunchInterrupts(clouds.fleet.sleep);
   const size = members.value.length;
   err(`launching the committee of ${size}; if this process dies, clean up with: quilt-swarm reap ${plan.runId}`);
-  const launched = await orderCommittee(clouds.fleet, members.value, launching);
-  if (!launched.ok) return abandon(null, launched.problems);
+  const launched = await launchCommittee(clouds.fleet, members.value, launching);
+  if (!launched.ok) return abandonLaunch(null, launched.problems);
   const { record, instances } = launched.value;
   const run = { fleet: clouds.fleet, size, signal: launching.signal };
   let seed: Seed | null = null;
@@ -282,20 +283,20 @@ async function withCommittee(plan: Launch, program: Program, isInterrupted: () =
     const hasJoined = (id: string): boolean => node.status().nodes.some((each) => each.node === id);
     const joined = await joinCommittee(run, ready.value, { ticket, token, load, hasJoined });
     if (!joined.ok) return joined;
-    const parts = partsOf({ ...context, requests: load, ticket, paths, originsOf: (request) => originsFor(joined.value, request) });
+    const parts = fleetPartsOf({ ...context, requests: load, ticket, paths, originsOf: (request) => originsFor(joined.value, request) });
     return parts.ok ? ok({ seed: started.value, parts: parts.value }) : parts;
   };
-  const machines = createMachinesEnd(clouds.fleet, record);
-  void launching.isLeft.then(machines.leave);
+  const machines = createLaunchTeardown(clouds.fleet, record);
+  void launching.abandoned.then(machines.giveUp);
   const started = await startCommittee().catch(terminateAndRethrow(machines));
-  if (!started.ok) return abandon(seed, [...started.problems, ...(await machines.end(false))]);
+  if (!started.ok) return abandonLaunch(seed, [...started.problems, ...(await machines.end(false))]);
   err('the committee is up; keep this machine online until it has taken over');
   await runOnFleet(plan, { ...started.value, launching, server: null, earlier: record });
 }
 
 type SeedRole = Pick<SeedInit, 'listen' | 'announce' | 'witnesses' | 'isPatient' | 'isVoter' | 'committee'>;
 
-async function startSeed(plan: Launch, { version }: Program, role: SeedRole): Promise<Result<Seed>> {
+async function startSeed(plan: LaunchContext, { version }: Program, role: SeedRole): Promise<Result<Seed>> {
   const { flags, requests, runFolder } = plan;
   const seed = await composeSeed({
     ...role,
@@ -303,10 +304,10 @@ async function startSeed(plan: Launch, { version }: Program, role: SeedRole): Pr
     folder: runFolder,
     dataFolder: join(runFolder, RUN_FILES.nodes, 'seed'),
     runFolder,
-    expectNodes: countOf(loadOf(requests)),
+    expectNodes: instanceCountOf(loadOf(requests)),
     minNodes: plan.minNodes,
     coordinatorTimeoutMs: flags.coordinatorTimeout,
-    isLedBySeed: plan.steered !== undefined,
+    isLedBySeed: plan.controlled !== undefined,
     formMsMax: flags.joinWithin,
     ticketMs: plan.lifeMs + plan.committeeExtraMs,
     version,
@@ -318,27 +319,31 @@ async function startSeed(plan: Launch, { version }: Program, role: SeedRole): Pr
   return seed;
 }
 
-const orderContext = ({ clouds, runId, flags, lifeMs, extras }: Launch, { sha256 }: Program): OrderContext => ({
+const requestContext = ({ clouds, runId, flags, lifeMs, extras }: LaunchContext, { sha256 }: Program): LaunchRequestContext => ({
   clouds,
   runId,
   flags,
   lifeMs,
   sha256,
-  moreFlags: [...(extras.folder === null ? [] : ['--extras', 'extras']), ...artifactWords(flags), ...outputWords(flags)],
+  extraJoinArgs: [...(extras.folder === null ? [] : ['--extras', 'extras']), ...artifactArgs(flags), ...outputArgs(flags)],
 });
 
 /** Validates the requests with the providers before the program is packed and the seed starts, and therefore without user data. */
-async function refusedByVendors(clouds: OpenClouds, requests: readonly MachineRequest[], flags: Flags): Promise<readonly Problem[]> {
+async function validateWithProviders(
+  clouds: OpenClouds,
+  requests: readonly InstanceRequest[],
+  flags: LaunchFlags,
+): Promise<readonly Problem[]> {
   const parts = requests.map((request, index) => {
-    const order = orderOf(request, index, { runId: 'check', userData: '', lifeMs: flags.joinWithin, flags });
-    return { cloud: request.cloud, order };
+    const order = toCloudLaunchRequest(request, index, { runId: 'check', userData: '', lifeMs: flags.joinWithin, flags });
+    return { cloud: request.cloud, request: order };
   });
   return validateParts((name) => clouds.cloudOf(name), parts);
 }
 
 /** `argv` holds the arguments after the command name, which are recorded in the run folder. */
-export function command(words: readonly string[] = []): Command {
-  const verb = new Command('launch')
+export function command(argv: readonly string[] = []): Command {
+  const cli = new Command('launch')
     .description('provision instances at one or more cloud providers, run a scenario on them and terminate them')
     .addArgument(new PathArgument('<scenario>', 'scenario file'))
     .option('--host <address>', 'address at which cloud instances can reach this machine; not needed with a committee', hostArgument)
@@ -359,9 +364,9 @@ export function command(words: readonly string[] = []): Command {
     .option('--yes', 'accept the estimated cost without prompting')
     .addOption(runFolderOption())
     .addHelpText('after', `\nOnly the instances of --on, --mix, --seed-on and the committee are created, up\nto ${INSTANCES_MAX} in total.`)
-    .action((file: string, flags: WrittenFlags) => startWith(flags, (extras) => launch(file, flags, extras, words)));
-  for (const option of [...machineOptions(), ...layoutOptions(), coordinatorTimeoutOption(), ...gateOptions()]) verb.addOption(option);
-  return addRunFlags(verb);
+    .action((file: string, flags: RawLaunchFlags) => startWith(flags, (extras) => launch(file, flags, extras, argv)));
+  for (const option of [...instanceOptions(), ...layoutOptions(), coordinatorTimeoutOption(), ...gateOptions()]) cli.addOption(option);
+  return addRunFlags(cli);
 }
 
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(argv), consoleWords(argv));
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(argv), withConsoleDefault(argv));

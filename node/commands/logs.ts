@@ -4,11 +4,11 @@
 import { Command } from 'commander';
 import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
 import { isTty, out } from '../adapters/terminal.ts';
-import { clean } from '../base/clean-text.ts';
+import { sanitizeLine } from '../base/clean-text.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
 import type { LogTail, StatusView } from '../runtime/node-status.ts';
 import { createRuntimeClock, wait } from '../runtime/runtime-clock.ts';
-import { askFor, type ControlTarget, findTarget } from './parts/control-client.ts';
+import { type ControlTarget, findTarget, queryNode } from './parts/control-client.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
 import { PathArgument } from './parts/path-argument.ts';
 
@@ -20,7 +20,7 @@ const FOLLOW_MS = 1000;
 
 /** Finds a node by its dashboard name, its ID or a suffix of its ID. */
 export async function nodeNamed(target: ControlTarget, text: string): Promise<Result<string>> {
-  const status = await askFor<StatusView>(target, { ask: 'status' });
+  const status = await queryNode<StatusView>(target, { ask: 'status' });
   if (!status.ok) return status;
   const { nodes } = status.value;
   const found = nodes.filter(({ node, name }) => name === text || node === text || node.endsWith(text));
@@ -41,7 +41,7 @@ export function newLines(shown: readonly string[], lines: readonly string[]): re
 }
 
 /** Strips control characters on a terminal. A pipe gets the lines unchanged. */
-const asShown = (line: string): string => (isTty() ? clean(line) : line);
+const asShown = (line: string): string => (isTty() ? sanitizeLine(line) : line);
 
 async function logs(name: string, where: string | undefined, flags: Flags): Promise<void> {
   const target = await findTarget(where);
@@ -52,7 +52,7 @@ async function logs(name: string, where: string | undefined, flags: Flags): Prom
     const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
     let shown: readonly string[] = [];
     for (;;) {
-      const tail = await askFor<LogTail>(target.value, { ask: 'log', node: node.value });
+      const tail = await queryNode<LogTail>(target.value, { ask: 'log', node: node.value });
       if (!tail.ok) return finishWithProblems(tail.problems);
       for (const line of newLines(shown, tail.value.lines)) out(asShown(line));
       shown = tail.value.lines;

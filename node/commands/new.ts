@@ -5,11 +5,11 @@
 import { writeFileSync } from 'node:fs';
 import { basename, extname } from 'node:path';
 import { Command, Option } from 'commander';
-import { importScenario, noScenario } from '../../scenarios/import-scenario.ts';
+import { foreignFileProblem, importScenario } from '../../scenarios/import-scenario.ts';
 import { isAddress } from '../../scenarios/quick.ts';
 import { addressStarter, STARTER_TYPES, type StarterType, starterText } from '../../scenarios/starter.ts';
 import { err, out } from '../adapters/terminal.ts';
-import { clean } from '../base/clean-text.ts';
+import { sanitizeLine } from '../base/clean-text.ts';
 import { ok, type Result } from '../base/errors.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
 import { readImportSource, STANDARD_INPUT } from './parts/import-source.ts';
@@ -58,16 +58,16 @@ async function write(first: string | undefined, second: string | undefined, flag
     // 'wx' fails if the file exists, which avoids a race between checking and writing.
     writeFileSync(file, made.value.text, { flag: flags.force ? 'w' : 'wx' });
   } catch (error) {
-    const isThere = (error as NodeJS.ErrnoException).code === 'EEXIST';
-    const message = isThere ? 'already exists' : `cannot be written: ${(error as Error).message}`;
-    const source = isThere ? await readImportSource(file, file) : null;
+    const exists = (error as NodeJS.ErrnoException).code === 'EEXIST';
+    const message = exists ? 'already exists' : `cannot be written: ${(error as Error).message}`;
+    const source = exists ? await readImportSource(file, file) : null;
     // If the file is a script or a recording, the user probably meant to import it.
-    const other = source?.ok ? noScenario({ ...source.value, name: file }) : null;
-    const hint = other?.hint ?? (isThere ? 'use --force to overwrite it' : 'choose another path');
+    const other = source?.ok ? foreignFileProblem({ ...source.value, name: file }) : null;
+    const hint = other?.hint ?? (exists ? 'use --force to overwrite it' : 'choose another path');
     return finishWithProblems([{ code: 'QUILT_FILE', file, message, hint }]);
   }
   out(`wrote ${file}`);
-  for (const note of made.value.notes) err(`note: ${clean(note)}`);
+  for (const note of made.value.notes) err(`note: ${sanitizeLine(note)}`);
   err(`next: quilt-swarm validate ${file}, quilt-swarm plan ${file}, quilt-swarm run ${file}`);
 }
 

@@ -4,7 +4,7 @@
 
 import { Command } from 'commander';
 import { openFilesMax } from '../adapters/open-files.ts';
-import { columns, err, out, tell } from '../adapters/terminal.ts';
+import { columns, err, out, print } from '../adapters/terminal.ts';
 import type { Problem } from '../base/errors.ts';
 import { targetsOf } from '../plan/allowed-targets.ts';
 import { makePlan } from '../plan/plan.ts';
@@ -12,19 +12,19 @@ import { openExtras, withOption } from './parts/extras.ts';
 import { planFaults, readHosts, scoutOption } from './parts/fault-plan.ts';
 import { renderFaultPlan } from './parts/fault-plan-view.ts';
 import { finish, finishWithProblems, nameValue, runCommand, wholeNumber } from './parts/finish.ts';
-import { foreignMachines } from './parts/foreign-machines.ts';
-import { heldLines, heldPlan } from './parts/held-view.ts';
+import { checkInstancePlatforms } from './parts/foreign-machines.ts';
+import { connectionsPlanLines, planConnections } from './parts/held-view.ts';
 import { costLines } from './parts/launch-cost.ts';
 import { committeeOf, type LayoutFlags, layoutLines, layoutOptions, unsizedText, unsizedTypes } from './parts/launch-layout.ts';
-import { type MachineFlags, machineOptions, wordsOf } from './parts/machine-mix.ts';
+import { formatOnFlags, type InstanceFlags, instanceOptions } from './parts/machine-mix.ts';
 import { lengthOption, nodesFor, rateOption, usersOption, viewersOption } from './parts/node-options.ts';
 import { PathArgument } from './parts/path-argument.ts';
-import { placeOnMachines, placeOnMostNodes } from './parts/placed-plan.ts';
+import { placeOnInstances, placeWithMinNodes } from './parts/placed-plan.ts';
 import { renderPlan } from './parts/plan-view.ts';
 import { readScenarioFile } from './parts/read-scenario.ts';
 import { scenarioArgument } from './parts/scenario-argument.ts';
 
-interface Flags extends MachineFlags, LayoutFlags {
+interface Flags extends InstanceFlags, LayoutFlags {
   readonly nodes?: number;
   readonly cores?: number;
   readonly label: Readonly<Record<string, string>>;
@@ -58,21 +58,21 @@ async function plan(file: string, flags: Flags): Promise<void> {
   const { scenario, text } = read.value;
   const faults = scenario.timetable && (await planFaults(scenario.timetable, hosts.value, { text, file }));
   const uncut = { scenario, plan: makePlan(scenario) };
-  const nodesHere = flags.nodes ?? nodesFor(uncut.plan, scenario.timetable);
-  const isRented = flags.on.length + flags.mix.length > 0;
-  if (!isRented && (flags.committee !== undefined || (flags.seedOn ?? []).length > 0)) return finishWithProblems([NO_INSTANCES]);
-  const placed = isRented
-    ? await placeOnMachines(uncut, flags, flags.cores)
-    : placeOnMostNodes(uncut, { nodes: nodesHere, cores: flags.cores, labels: flags.label }, flags.minNodes);
+  const localNodes = flags.nodes ?? nodesFor(uncut.plan, scenario.timetable);
+  const usesCloud = flags.on.length + flags.mix.length > 0;
+  if (!usesCloud && (flags.committee !== undefined || (flags.seedOn ?? []).length > 0)) return finishWithProblems([NO_INSTANCES]);
+  const placed = usesCloud
+    ? await placeOnInstances(uncut, flags, flags.cores)
+    : placeWithMinNodes(uncut, { nodes: localNodes, cores: flags.cores, labels: flags.label }, flags.minNodes);
   if (!placed.ok) return finishWithProblems(placed.problems);
   const planned = { scenario, plan: placed.value.plan };
   const { nodes, unplaceable, owners, machines, layout, cost } = placed.value;
-  for (const { message } of await foreignMachines(layout?.requests ?? [])) err(`a launch from this computer would fail: ${message}`);
+  for (const { message } of await checkInstancePlatforms(layout?.requests ?? [])) err(`a launch from this computer would fail: ${message}`);
   const unsized = flags.cores === undefined ? unsizedTypes(machines) : [];
   if (unsized.length > 0) err(`${unsizedText(unsized)}, so this plan assumes as many as this machine has; set it with --cores`);
   const targets = targetsOf(scenario);
-  const isHere = !isRented && flags.cores === undefined;
-  const held = await heldPlan({ ...planned, owners, isHere, openFilesMax: openFilesMax() });
+  const isLocal = !usesCloud && flags.cores === undefined;
+  const held = await planConnections({ ...planned, owners, isLocal, openFilesMax: openFilesMax() });
   if (flags.json)
     out(
       JSON.stringify({
@@ -90,18 +90,18 @@ async function plan(file: string, flags: Flags): Promise<void> {
       }),
     );
   else {
-    for (const line of renderPlan({ ...planned, nodes, unplaceable, targets, columns: columns() })) tell(line);
-    if (faults !== undefined) for (const line of ['', ...renderFaultPlan(faults.plan)]) tell(line);
-    if (held !== null) for (const line of ['', ...heldLines(held)]) tell(line);
+    for (const line of renderPlan({ ...planned, nodes, unplaceable, targets, columns: columns() })) print(line);
+    if (faults !== undefined) for (const line of ['', ...renderFaultPlan(faults.plan)]) print(line);
+    if (held !== null) for (const line of ['', ...connectionsPlanLines(held)]) print(line);
     if (cost !== null && layout !== null)
-      for (const line of ['', `instances   ${wordsOf(machines)}`, ...layoutLines(layout), ...costLines(cost)]) tell(line);
+      for (const line of ['', `instances   ${formatOnFlags(machines)}`, ...layoutLines(layout), ...costLines(cost)]) print(line);
   }
   if (faults !== undefined && faults.problems.length > 0) finishWithProblems(faults.problems);
   else if (unplaceable.length > 0) finish('capacityNeverReached');
 }
 
 export function command(): Command {
-  const verb = new Command('plan')
+  const cli = new Command('plan')
     .description('preview how the load would be distributed')
     .addArgument(new PathArgument('<file>', 'scenario file or target URL').argParser(scenarioArgument))
     .option('-n, --nodes <N>', 'number of nodes to plan for (default: the same as run)', wholeNumber(1, 10_000))
@@ -117,8 +117,8 @@ export function command(): Command {
     .option('--json', 'print the full plan as JSON, including shards')
     .option('--reserve-addresses', 'include a reserved IP address for each instance, as in launch')
     .action(plan);
-  for (const option of [...machineOptions(), ...layoutOptions()]) verb.addOption(option);
-  return verb.addHelpText(
+  for (const option of [...instanceOptions(), ...layoutOptions()]) cli.addOption(option);
+  return cli.addHelpText(
     'after',
     '\nWith --on or --mix, the plan uses those instances and shows their estimated\ncost. No instance is created.',
   );

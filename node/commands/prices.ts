@@ -4,37 +4,37 @@
 
 import { Command } from 'commander';
 import type { PriceTable, RegionPrice } from '../../bootstrap/prices/table.ts';
-import { ageWords, monthsSince } from '../../bootstrap/prices.ts';
+import { formatAgeMonths, monthsSince } from '../../bootstrap/prices.ts';
 import { wallNowMs } from '../adapters/clock.ts';
 import { environmentVariable } from '../adapters/environment.ts';
-import { err, out, tell } from '../adapters/terminal.ts';
+import { err, out, print } from '../adapters/terminal.ts';
 import { ok, type Problem, type Result } from '../base/errors.ts';
 import { loadCloudType } from '../runtime/cloud-registry.ts';
-import { openClouds, reachVendors } from './parts/clouds.ts';
+import { enableProviderProxies, openClouds } from './parts/clouds.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
-import { currentPrices, keepList, keepSpotRows, readSpotRows, type SpotRow } from './parts/price-tables.ts';
+import { cachePriceList, cacheSpotRows, currentPrices, readSpotRows, type SpotRow } from './parts/price-tables.ts';
 
 interface Flags {
   readonly refresh: readonly string[];
   readonly json?: boolean;
 }
 
-interface Place {
+interface CloudRegion {
   readonly cloud: string;
   readonly region: string;
 }
 
 async function prices({ refresh, json }: Flags): Promise<void> {
   const problems: Problem[] = [];
-  for (const place of refresh) problems.push(...(await refreshPlace(place)));
+  for (const place of refresh) problems.push(...(await refreshRegion(place)));
   if (problems.length > 0) return finishWithProblems(problems);
   const tables = [...currentPrices().values()].filter(({ isOwn }) => isOwn !== true);
   if (json) return out(JSON.stringify(tables));
   const spotDays = new Map(readSpotRows().map((row) => [`${row.cloud} ${row.region} ${row.machineType}`, dayOf(row.readWallMs)]));
   for (const table of tables) {
-    tell(`${table.provider}, prices as of ${ageOf(table.asOf)}. ${table.note}`);
-    tell(`  from ${table.source}`);
-    for (const place of table.regions) tellRegion(table, place, spotDays);
+    print(`${table.provider}, prices as of ${ageOf(table.asOf)}. ${table.note}`);
+    print(`  from ${table.source}`);
+    for (const place of table.regions) printRegion(table, place, spotDays);
   }
 }
 
@@ -42,54 +42,54 @@ const dayOf = (wallMs: number): string => new Date(wallMs).toISOString().slice(0
 
 function ageOf(asOf: string): string {
   const months = monthsSince(asOf, wallNowMs());
-  return months === 0 ? asOf : `${asOf} (${ageWords(months)})`;
+  return months === 0 ? asOf : `${asOf} (${formatAgeMonths(months)})`;
 }
 
-function tellRegion(table: PriceTable, place: RegionPrice, spotDays: ReadonlyMap<string, string>): void {
+function printRegion(table: PriceTable, place: RegionPrice, spotDays: ReadonlyMap<string, string>): void {
   const { region, asOf, egressUsdPerGB, addressUsdPerHour, diskUsdPerGBMonth } = place;
   const disk = diskUsdPerGBMonth === undefined ? '' : `, disk ${diskUsdPerGBMonth} USD per GB-month`;
   const age = asOf === undefined ? '' : `, as of ${ageOf(asOf)}`;
-  tell(`  ${region}: traffic ${egressUsdPerGB} USD per GB, public address ${addressUsdPerHour} USD per hour${disk}${age}`);
+  print(`  ${region}: traffic ${egressUsdPerGB} USD per GB, public address ${addressUsdPerHour} USD per hour${disk}${age}`);
   const machines = table.machines.filter((each) => each.region === region);
   for (const { machineType, vcpus, onDemandUsdPerHour, spotUsdPerHour } of machines.filter(({ isNamedOnly }) => !isNamedOnly)) {
     const day = spotDays.get(`${table.provider} ${region} ${machineType}`);
     const spot = spotUsdPerHour === undefined ? '' : `, spot at most ${spotUsdPerHour}${day === undefined ? '' : ` (read ${day})`}`;
-    tell(`    ${machineType.padEnd(18)} ${vcpus} cores  ${onDemandUsdPerHour} USD per hour${spot}`);
+    print(`    ${machineType.padEnd(18)} ${vcpus} cores  ${onDemandUsdPerHour} USD per hour${spot}`);
   }
   const others = machines.filter(({ isNamedOnly }) => isNamedOnly).length;
-  if (others > 0) tell(`    and ${others} more that --on accepts; --json lists all`);
+  if (others > 0) print(`    and ${others} more that --on accepts; --json lists all`);
 }
 
 /** Succeeds if either the public list or the spot prices could be read, and warns about the other. */
-async function refreshPlace(text: string): Promise<readonly Problem[]> {
+async function refreshRegion(text: string): Promise<readonly Problem[]> {
   const [, cloud, region] = /^([a-z][a-z0-9-]*):([A-Za-z0-9._-]+)$/.exec(text) ?? [];
   const table = currentPrices().get(cloud ?? '');
   if (cloud === undefined || region === undefined || table === undefined || table.isOwn)
-    return [placeProblem(`there is no price table for ${text}`, 'use CLOUD:REGION as listed by `quilt-swarm prices`')];
+    return [regionProblem(`there is no price table for ${text}`, 'use CLOUD:REGION as listed by `quilt-swarm prices`')];
   const type = await loadCloudType(cloud);
   if (!type.ok) return type.problems;
   const { publicPrices } = type.value;
   if (publicPrices === undefined) {
     const message = `${cloud} publishes no price list that can be read without an account`;
-    return [placeProblem(message, `its table is bundled with the program and dates from ${table.asOf}`)];
+    return [regionProblem(message, `its table is bundled with the program and dates from ${table.asOf}`)];
   }
-  reachVendors();
+  enableProviderProxies();
   err(`reading the public price list of ${text}: several hundred megabytes, which may take minutes`);
   const listed = await publicPrices({ environment: environmentVariable }, region);
-  if (listed.ok) keepList({ cloud, region, prices: listed.value });
+  if (listed.ok) cachePriceList({ cloud, region, prices: listed.value });
   else if (!table.regions.some((each) => each.region === region)) return listed.problems;
   const spot = await spotRows({ cloud, region }, table);
-  if (spot.ok) keepSpotRows(spot.value);
+  if (spot.ok) cacheSpotRows(spot.value);
   const failed = [listed, spot].flatMap((result) => (result.ok ? [] : result.problems));
   if (!listed.ok && !spot.ok) return failed;
   for (const { message } of failed) err(`not updated: ${message}`);
   return [];
 }
 
-const placeProblem = (message: string, hint: string): Problem => ({ code: 'QUILT_PRICE_PLACE', message, hint });
+const regionProblem = (message: string, hint: string): Problem => ({ code: 'QUILT_PRICE_PLACE', message, hint });
 
 /** Fetches spot prices for the types that the bundled table has in any region. */
-async function spotRows({ cloud, region }: Place, table: PriceTable): Promise<Result<readonly SpotRow[]>> {
+async function spotRows({ cloud, region }: CloudRegion, table: PriceTable): Promise<Result<readonly SpotRow[]>> {
   const types = new Set(table.machines.filter(({ isNamedOnly }) => !isNamedOnly).map(({ machineType }) => machineType));
   const clouds = await openClouds([cloud]);
   if (!clouds.ok) return clouds;

@@ -4,18 +4,18 @@
 // `--all`. `--watch` keeps scanning (reap-watch.ts).
 
 import { Command, Option } from 'commander';
-import type { FleetPlace } from '../../bootstrap/fleet-record.ts';
-import { judgeRun } from '../../bootstrap/left-runs.ts';
+import type { FleetRegion } from '../../bootstrap/fleet-record.ts';
+import { classifyRun } from '../../bootstrap/left-runs.ts';
 import { wallNowMs } from '../adapters/clock.ts';
-import { askLine } from '../adapters/keyboard.ts';
-import { out, tell } from '../adapters/terminal.ts';
+import { promptLine } from '../adapters/keyboard.ts';
+import { out, print } from '../adapters/terminal.ts';
 import { formatDuration } from '../base/duration.ts';
 import type { Problem } from '../base/errors.ts';
 import { openClouds, openJournals, sleep } from './parts/clouds.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
-import { endRun, type LeftRun, leftRun, lookForRuns, placeWords } from './parts/left-runs.ts';
+import { formatFleetRegion, type OrphanCandidate, reapRun, scanForRuns, toOrphanCandidate } from './parts/left-runs.ts';
 import { durationArgument } from './parts/node-options.ts';
-import { endedEvent, leftAloneEvent, lookEvents, problemEvent, type ReapEvent, sentenceOf } from './parts/reap-events.ts';
+import { endedEvent, formatReapEvent, problemEvent, type ReapEvent, scanEvents, skippedEvent } from './parts/reap-events.ts';
 import { watchRuns } from './parts/reap-watch.ts';
 import { onSignals } from './parts/signals.ts';
 
@@ -28,28 +28,28 @@ interface Flags {
   readonly json?: boolean;
 }
 
-type Say = (event: ReapEvent) => void;
+type EmitEvent = (event: ReapEvent) => void;
 
 const EVERY_MS_DEFAULT = 5 * 60_000;
 
 async function reap(runId: string | undefined, flags: Flags): Promise<void> {
-  const places = flags.on.map(placeOf);
-  if (!places.every((place) => place !== null)) return finishWithProblems([WRONG_PLACE]);
-  if (flags.watch && (runId !== undefined || flags.all)) return finishWithProblems([WATCHES_ALL]);
+  const places = flags.on.map(parseRegion);
+  if (!places.every((place) => place !== null)) return finishWithProblems([INVALID_REGION]);
+  if (flags.watch && (runId !== undefined || flags.all)) return finishWithProblems([WATCH_CONFLICT]);
   if (flags.watch) return watch(places, flags);
-  const say = flags.json ? sayJson : (event: ReapEvent): void => tell(sentenceOf(event));
-  const problems = runId === undefined ? await reapLeft(places, flags, say) : await reapNamed(runId, places, say);
+  const emit = flags.json ? emitJson : (event: ReapEvent): void => print(formatReapEvent(event));
+  const problems = runId === undefined ? await reapOrphans(places, flags, emit) : await reapNamed(runId, places, emit);
   if (problems === null) return;
   if (problems.length === 0) return finish('pass');
   if (!flags.json) return finishWithProblems(problems, 'internalFault');
-  for (const problem of problems) say(problemEvent(problem));
+  for (const problem of problems) emit(problemEvent(problem));
   finish('internalFault');
 }
 
-const sayJson = (event: ReapEvent): void => out(JSON.stringify({ at: new Date(wallNowMs()).toISOString(), ...event }));
+const emitJson = (event: ReapEvent): void => out(JSON.stringify({ at: new Date(wallNowMs()).toISOString(), ...event }));
 
 /** Returns null, after printing the problem, if the run is unknown. */
-async function reapNamed(runId: string, places: readonly FleetPlace[], say: Say): Promise<readonly Problem[] | null> {
+async function reapNamed(runId: string, places: readonly FleetRegion[], emit: EmitEvent): Promise<readonly Problem[] | null> {
   const journals = openJournals();
   const { records, problems } = journals.read();
   const record = records.find((each) => each.runId === runId);
@@ -59,36 +59,36 @@ async function reapNamed(runId: string, places: readonly FleetPlace[], say: Say)
     return null;
   }
   const found = places.map((place) => ({ runId, place, expiresWallMs: null, machines: 0, addresses: 0, groups: 0, disks: 0 }));
-  return [...problems, ...(await endAll([leftRun(runId, record, found)], say))];
+  return [...problems, ...(await terminateAll([toOrphanCandidate(runId, record, found)], emit))];
 }
 
-async function reapLeft(places: readonly FleetPlace[], { all, yes }: Flags, say: Say): Promise<readonly Problem[]> {
+async function reapOrphans(places: readonly FleetRegion[], { all, yes }: Flags, emit: EmitEvent): Promise<readonly Problem[]> {
   const journals = openJournals();
-  const look = await lookForRuns(places, journals, openClouds);
-  for (const event of look.lookedAt.flatMap(lookEvents)) say(event);
-  const isEnded = (run: LeftRun): boolean => ['over', 'abandoned'].includes(judgeRun(run, wallNowMs()));
-  const wanted = look.runs.filter((run) => isEnded(run) || (all === true && isMeant(run)));
-  const strange = wanted.filter((run) => !isEnded(run) && run.record === null);
-  const isAgreed = yes === true || strange.length === 0 || (await agrees(strange));
-  const ended = isAgreed ? wanted : wanted.filter((run) => !strange.includes(run));
-  const left = await endAll(ended, say);
-  for (const run of look.runs) if (!ended.includes(run)) say(leftAloneEvent(run, wallNowMs()));
-  if (look.runs.length === 0 && places.length === 0 && look.problems.length === 0)
-    say({ event: 'nothing-recorded', folders: journals.folders });
-  return [...look.problems, ...left];
+  const scan = await scanForRuns(places, journals, openClouds);
+  for (const event of scan.scanned.flatMap(scanEvents)) emit(event);
+  const isEnded = (run: OrphanCandidate): boolean => ['over', 'abandoned'].includes(classifyRun(run, wallNowMs()));
+  const wanted = scan.runs.filter((run) => isEnded(run) || (all === true && isCoveredByAll(run)));
+  const unrecorded = wanted.filter((run) => !isEnded(run) && run.record === null);
+  const isAgreed = yes === true || unrecorded.length === 0 || (await confirmTermination(unrecorded));
+  const ended = isAgreed ? wanted : wanted.filter((run) => !unrecorded.includes(run));
+  const left = await terminateAll(ended, emit);
+  for (const run of scan.runs) if (!ended.includes(run)) emit(skippedEvent(run, wallNowMs()));
+  if (scan.runs.length === 0 && places.length === 0 && scan.problems.length === 0)
+    emit({ event: 'nothing-recorded', folders: journals.folders });
+  return [...scan.problems, ...left];
 }
 
 /** The unexpired runs that `--all` covers: those launched from this folder, or found in a named region. */
-const isMeant = ({ record, seenAt }: LeftRun): boolean =>
+const isCoveredByAll = ({ record, seenAt }: OrphanCandidate): boolean =>
   seenAt.length > 0 || record?.launcher === undefined || record.launcher.folder === process.cwd();
 
 /** Terminates the runs concurrently. Returns the problems with whatever remains. */
-async function endAll(runs: readonly LeftRun[], say: Say): Promise<readonly Problem[]> {
+async function terminateAll(runs: readonly OrphanCandidate[], emit: EmitEvent): Promise<readonly Problem[]> {
   const journals = openJournals();
   const left = await Promise.all(
     runs.map(async (run) => {
-      const problems = await endRun(run, journals, openClouds);
-      if (problems.length === 0) say(endedEvent(run));
+      const problems = await reapRun(run, journals, openClouds);
+      if (problems.length === 0) emit(endedEvent(run));
       return problems;
     }),
   );
@@ -96,21 +96,21 @@ async function endAll(runs: readonly LeftRun[], say: Say): Promise<readonly Prob
 }
 
 /** Without a terminal, `--all` counts as the confirmation. */
-async function agrees(runs: readonly LeftRun[]): Promise<boolean> {
+async function confirmTermination(runs: readonly OrphanCandidate[]): Promise<boolean> {
   const names = runs.map(({ runId }) => runId).join(', ');
-  const answer = await askLine(`these runs have not expired and were not launched from here: ${names}. Terminate them anyway? [y/N] `);
+  const answer = await promptLine(`these runs have not expired and were not launched from here: ${names}. Terminate them anyway? [y/N] `);
   return answer === null || /^y(es)?$/i.test(answer.trim());
 }
 
-async function watch(places: readonly FleetPlace[], { every, json }: Flags): Promise<void> {
+async function watch(places: readonly FleetRegion[], { every, json }: Flags): Promise<void> {
   const stop = new AbortController();
   const stopped = new Promise<void>((resolve) => stop.signal.addEventListener('abort', () => resolve(), { once: true }));
   onSignals(() => stop.abort());
   const journals = openJournals();
-  const where = [`launches recorded in ${journals.folders.join(' or ')}`, ...places.map(placeWords)];
-  if (!json) tell(`scanning every ${formatDuration(every)}: ${where.join(', ')}`);
-  const say = json ? sayJson : tellChanges();
-  const watching = watchRuns({ places, everyMs: every, journals, open: openClouds, wallNowMs, sleep, say }, stop.signal);
+  const where = [`launches recorded in ${journals.folders.join(' or ')}`, ...places.map(formatFleetRegion)];
+  if (!json) print(`scanning every ${formatDuration(every)}: ${where.join(', ')}`);
+  const emit = json ? emitJson : logChanges();
+  const watching = watchRuns({ places, everyMs: every, journals, open: openClouds, wallNowMs, sleep, emit }, stop.signal);
   // An interrupted teardown is picked up by the next scan.
   await Promise.race([watching, stopped]);
   finish('pass');
@@ -120,30 +120,30 @@ async function watch(places: readonly FleetPlace[], { every, json }: Flags): Pro
 const STATES_MAX = 10_000;
 
 /** Logs only changes: a state that is the same as at the last scan is not printed again. */
-function tellChanges(): Say {
+function logChanges(): EmitEvent {
   const states = new Map<string, string>();
   return (event) => {
-    const sentence = sentenceOf(event);
+    const sentence = formatReapEvent(event);
     const isState = event.event !== 'ended' && event.event !== 'problem';
     const about = isState ? [event.event, 'run' in event ? event.run : '', 'place' in event ? event.place : ''].join(' ') : '';
     if (isState && states.get(about) === sentence) return;
     if (states.size >= STATES_MAX) states.clear();
     if (isState) states.set(about, sentence);
-    tell(`${new Date(wallNowMs()).toISOString().replace(/\.\d+/, '')} ${sentence}`);
+    print(`${new Date(wallNowMs()).toISOString().replace(/\.\d+/, '')} ${sentence}`);
   };
 }
 
-function placeOf(text: string): FleetPlace | null {
+function parseRegion(text: string): FleetRegion | null {
   const [, cloud, region] = /^([a-z][a-z0-9-]*):([A-Za-z0-9._-]+)$/.exec(text) ?? [];
   return cloud === undefined || region === undefined ? null : { cloud, region };
 }
 
-const WRONG_PLACE: Problem = {
+const INVALID_REGION: Problem = {
   code: 'QUILT_REAP_PLACE',
   message: '--on must have the form CLOUD:REGION',
   hint: 'for example aws:us-east-1',
 };
-const WATCHES_ALL: Problem = {
+const WATCH_CONFLICT: Problem = {
   code: 'QUILT_REAP_WATCH',
   message: '--watch terminates all expired runs and no others',
   hint: 'omit the run ID and --all, or omit --watch',

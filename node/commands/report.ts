@@ -5,9 +5,9 @@
 import { Command, Option } from 'commander';
 import { err, out } from '../adapters/terminal.ts';
 import { WINDOWS_ABSENT_HINT } from '../report/absent-windows.ts';
-import { type AnalyzedRun, analyze } from '../report/analysis/analyze.ts';
+import { type AnalyzedRun, analyzeRun } from '../report/analysis/analyze.ts';
 import { watchRequests } from '../report/analysis/changes-requests.ts';
-import { flawsOf } from '../report/analysis/missing.ts';
+import { describeDataProblems } from '../report/analysis/missing.ts';
 import type { Analysis } from '../report/analysis/types.ts';
 import type { Summary } from '../report/summary-types.ts';
 import { timelineReport } from '../report/timeline-report.ts';
@@ -23,13 +23,13 @@ import { wantsColor } from './parts/live-board.ts';
 import { type OpenFlags, openRun } from './parts/open-run.ts';
 import { PathArgument } from './parts/path-argument.ts';
 import {
+  type AnnotationFlag,
+  annotationArgument,
   fileArgument,
-  type Mark,
-  markArgument,
-  placeMarks,
   type ReportFile,
+  toAnnotationMarkers,
+  writeDefaultPage,
   writeReportFile,
-  writeUsualPage,
 } from './parts/report-files.ts';
 import { type SummaryMode, showSummary, summaryModeOption } from './parts/run-report.ts';
 import { type SourceFlags, sourceOptions } from './parts/source-flags.ts';
@@ -38,7 +38,7 @@ import { isStoreAddress } from './parts/stored-report.ts';
 
 interface Flags extends OpenFlags, SourceFlags {
   readonly out?: readonly ReportFile[];
-  readonly mark?: readonly Mark[];
+  readonly mark?: readonly AnnotationFlag[];
   readonly json?: boolean;
   readonly timeline?: boolean;
   readonly raw?: boolean;
@@ -48,7 +48,7 @@ interface Flags extends OpenFlags, SourceFlags {
 }
 
 /** An active run has no metadata yet, so it would be mistaken for one that lost its coordinator. */
-const isGoing = async (folder: string): Promise<boolean> => (await localTarget(folder).ask({ ask: 'status' })).ok;
+const isActive = async (folder: string): Promise<boolean> => (await localTarget(folder).request({ ask: 'status' })).ok;
 
 async function report(folder: string | undefined, flags: Flags): Promise<void> {
   if (flags.schema) {
@@ -70,19 +70,19 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   const rebuilt = await openRun(chosen, flags, { raw: flags.raw, onWindow: watch.onWindow });
   if (!rebuilt.ok) return finishWithProblems(rebuilt.problems);
   const { summary, aggregate, factsFlaw, t0SwarmMs, plannedAt, details, watched, windowsResumed } = rebuilt.value;
-  if (factsFlaw !== null && !flags.timeline && (await isGoing(chosen))) {
+  if (factsFlaw !== null && !flags.timeline && (await isActive(chosen))) {
     const hint = 'use quilt-swarm status to watch it, or --timeline for its metrics so far';
     return finishWithProblems([{ code: 'QUILT_RUN_GOING', message: `the run in ${chosen} is still active`, hint }]);
   }
   if (windowsResumed > 0) err(`${formatCount(windowsResumed)} windows were loaded from a checkpoint; use --raw to read them again`);
-  for (const { text } of flawsOf(rebuilt.value)) err(text);
+  for (const { text } of describeDataProblems(rebuilt.value)) err(text);
   if (flags.timeline) out(JSON.stringify(timelineReport(aggregate, t0SwarmMs, {}, plannedAt)));
   else show(summary, flags);
   const runFolder = isStoreAddress(chosen) ? null : chosen;
   await writeFiles(runFolder, rebuilt.value, flags, async () => {
     const readings = await sources.value.pull({ folder: runFolder, summary, t0SwarmMs, watched });
     const requests = windowsResumed === 0 ? watch.finish(t0SwarmMs) : undefined;
-    return analyze({ ...rebuilt.value, requests }, details, readings, placeMarks(flags.mark ?? [], summary.run));
+    return analyzeRun({ ...rebuilt.value, requests }, details, readings, toAnnotationMarkers(flags.mark ?? [], summary.run));
   });
 }
 
@@ -91,7 +91,7 @@ async function reportFetched(folder: string, { summary, analysis }: FetchedRepor
   if (flags.timeline) out(JSON.stringify(analysis().timeline));
   else show(summary, flags);
   await writeFiles(folder, null, flags, async () =>
-    analysis(await sources.pull({ folder, summary, t0SwarmMs: 0 }), placeMarks(flags.mark ?? [], summary.run)),
+    analysis(await sources.pull({ folder, summary, t0SwarmMs: 0 }), toAnnotationMarkers(flags.mark ?? [], summary.run)),
   );
 }
 
@@ -105,11 +105,11 @@ async function writeFiles(
   analyzeRun: () => Promise<Analysis>,
 ): Promise<void> {
   const { out: files = [] } = flags;
-  const wantsUsualPage = !flags.json && !flags.timeline && files.every(({ format }) => format !== 'html');
+  const wantsDefaultPage = !flags.json && !flags.timeline && files.every(({ format }) => format !== 'html');
   const namesSources = (flags.source ?? []).length > 0 || flags.sources !== undefined;
-  if (!wantsUsualPage && files.length === 0 && !namesSources) return;
+  if (!wantsDefaultPage && files.length === 0 && !namesSources) return;
   const analysis = await analyzeRun();
-  if (wantsUsualPage) writeUsualPage(folder, analysis, run);
+  if (wantsDefaultPage) writeDefaultPage(folder, analysis, run);
   const problems = files.flatMap((file) => writeReportFile(file, analysis, run) ?? []);
   if (problems.length > 0) finishWithProblems(problems);
 }
@@ -131,7 +131,7 @@ export function command(): Command {
           '--annotate <time=text>',
           'annotate the charts, e.g. with a deployment: 1m30s=v2 or 2026-03-01T14:05:00Z=v2; repeatable',
         ),
-      ).argParser(markArgument),
+      ).argParser(annotationArgument),
     )
     .option('--schema', 'print the JSON Schema of --out json')
     .option('--raw', 'read all stored metrics instead of the checkpoint of a large run')

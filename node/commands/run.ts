@@ -6,31 +6,31 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { isAddress } from '../../scenarios/quick.ts';
 import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
-import { isRefused } from '../adapters/first-knock.ts';
+import { isConnectionRefused } from '../adapters/first-knock.ts';
 import { err, errLines } from '../adapters/terminal.ts';
 import { EXIT, type ExitName, fail, type Problem } from '../base/errors.ts';
 import { hostOf } from '../base/host-port.ts';
 import { DEFAULT_TIMING } from '../core/config.ts';
 import { targetsOf } from '../plan/allowed-targets.ts';
-import { cutForNodes } from '../plan/cut-for-nodes.ts';
+import { shardForNodes } from '../plan/cut-for-nodes.ts';
 import { UPLOAD_MS_MAX } from '../runtime/node-artifacts.ts';
 import type { NodeProcess } from '../runtime/node-contract.ts';
 import { dropRunFolder, RUN_FILES } from '../runtime/run-folder.ts';
 import { createRuntimeClock } from '../runtime/runtime-clock.ts';
-import { artifactWords, openWorkingStore } from './parts/artifact-store.ts';
+import { artifactArgs, openWorkingStore } from './parts/artifact-store.ts';
 import { type ChildNodes, startChildNodes } from './parts/child-nodes.ts';
 import { composeSeedIn, saveTicket } from './parts/compose-seed.ts';
-import { type ConductInit, conductRun, type MadeNodes, STILL_UPLOADING } from './parts/conduct-run.ts';
-import { consoleWords } from './parts/console-flags.ts';
+import { type DriveRunOptions, driveRun, type ManagedNodes, STILL_UPLOADING } from './parts/conduct-run.ts';
+import { withConsoleDefault } from './parts/console-flags.ts';
 import type { Extras } from './parts/extras.ts';
 import type { KnownHost } from './parts/fault-plan.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
 import { type GateFlags, gateOptions } from './parts/gate-flags.ts';
-import { castOf, scoutWords, untilJoined } from './parts/local-scouts.ts';
+import { resolveLocalScouts, scoutArgs, untilJoined } from './parts/local-scouts.ts';
 import { openNodeConsole } from './parts/node-console.ts';
 import { machineCores, nodesFor, nodesOption, runFolderOption, workersFor, workersOption } from './parts/node-options.ts';
 import { type OnceFlags, onceFlagProblems, onceOptions } from './parts/once/flags.ts';
-import { localOutputWords, openOutputs, sharedPortProblem } from './parts/outputs.ts';
+import { localOutputArgs, openOutputs, sharedPortProblem } from './parts/outputs.ts';
 import { PathArgument } from './parts/path-argument.ts';
 import { tooSmallProblem } from './parts/placed-plan.ts';
 import { type PreparedRun, prepareRun } from './parts/prepare-run.ts';
@@ -42,23 +42,23 @@ import { holdSignals, leaveEarly } from './parts/signals.ts';
 import { startRunFolder } from './parts/started.ts';
 import { coordinatorTimeoutOption, type SwarmFlags } from './parts/swarm-options.ts';
 
-export interface WrittenFlags extends RunFlags, GateFlags, Pick<SwarmFlags, 'coordinatorTimeout'> {
+export interface RawRunFlags extends RunFlags, GateFlags, Pick<SwarmFlags, 'coordinatorTimeout'> {
   readonly nodes?: number;
   readonly workers?: number;
   readonly runFolder: string;
   readonly scout: readonly string[];
 }
 
-interface Flags extends WrittenFlags {
+interface Flags extends RawRunFlags {
   readonly nodes: number;
 }
 
 interface LocalRun {
   readonly file: string;
-  readonly words: readonly string[];
+  readonly argv: readonly string[];
   readonly extras: Extras;
   readonly prepared: PreparedRun;
-  readonly conduct: (init: ConductInit & { readonly made: MadeNodes }) => Promise<ExitName>;
+  readonly drive: (init: DriveRunOptions & { readonly managed: ManagedNodes }) => Promise<ExitName>;
 }
 
 interface CheckedRun extends LocalRun {
@@ -75,22 +75,22 @@ const LISTEN = '/ip4/127.0.0.1/tcp/0';
 
 const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 
-async function runScenario(file: string, written: WrittenFlags, extras: Extras, words: readonly string[]): Promise<void> {
+async function runScenario(file: string, written: RawRunFlags, extras: Extras, argv: readonly string[]): Promise<void> {
   const prepared = await prepareRun(file, written, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
   const gate = await runGateOf(file, written);
   if (!gate.ok) return finishWithProblems(gate.problems);
-  const conduct: LocalRun['conduct'] = async (init) => gate.value(await conductRun(init, openNodeConsole), init.folder);
-  return runPrepared({ file, words, extras, prepared: prepared.value, conduct }, written);
+  const drive: LocalRun['drive'] = async (init) => gate.value(await driveRun(init, openNodeConsole), init.folder);
+  return runPrepared({ file, argv, extras, prepared: prepared.value, drive }, written);
 }
 
 /** Starts the swarm on this machine and passes it to `drive`. */
-export async function runPrepared(local: LocalRun, written: WrittenFlags): Promise<void> {
+export async function runPrepared(local: LocalRun, written: RawRunFlags): Promise<void> {
   const { file, prepared } = local;
-  const refused = isAddress(file) ? await refusalOf(prepared) : null;
+  const refused = isAddress(file) ? await checkTargetListening(prepared) : null;
   if (refused !== null) return finishWithProblems([refused]);
   const flags: Flags = { ...written, nodes: written.nodes ?? nodesFor(prepared.plan, prepared.scenario.timetable) };
-  const hosts = await castOf(prepared, flags, file);
+  const hosts = await resolveLocalScouts(prepared, flags, file);
   if (!hosts.ok) return finishWithProblems(hosts.problems);
   const tooSmall = tooSmallProblem(prepared, { nodes: flags.nodes, cores: machineCores() / flags.nodes });
   if (tooSmall !== null) {
@@ -98,14 +98,14 @@ export async function runPrepared(local: LocalRun, written: WrittenFlags): Promi
     if (flags.json === true) showSummary(null, tooSmall.message, { json: true, color: false });
     return finishWithProblems([tooSmall], 'capacityNeverReached');
   }
-  return runSwarm({ ...local, prepared: cutForNodes(prepared, flags.nodes), flags, hosts: hosts.value });
+  return runSwarm({ ...local, prepared: shardForNodes(prepared, flags.nodes), flags, hosts: hosts.value });
 }
 
 /** If so, the nodes must be able to elect a new coordinator. */
 const losesCoordinator = ({ scenario }: PreparedRun): boolean =>
   scenario.timetable?.faults.some(({ actor }) => actor === 'coordinator') === true;
 
-async function runSwarm({ file, words, flags, extras, prepared, hosts, conduct }: CheckedRun): Promise<void> {
+async function runSwarm({ file, argv, flags, extras, prepared, hosts, drive }: CheckedRun): Promise<void> {
   const artifacts = await openWorkingStore(flags);
   if (!artifacts.ok) return finishWithProblems(artifacts.problems);
   const portProblem = sharedPortProblem(flags, flags.nodes + hosts.length);
@@ -114,7 +114,7 @@ async function runSwarm({ file, words, flags, extras, prepared, hosts, conduct }
   const { scenario } = prepared;
   const started = { variables: flags.variable, nodes: flags.nodes, with: [...flags.with] };
   const isInterrupted = holdSignals();
-  const opened = startRunFolder(flags.runFolder, scenario.name, { verb: 'run', scenario: file, words, ...started });
+  const opened = startRunFolder(flags.runFolder, scenario.name, { verb: 'run', scenario: file, words: argv, ...started });
   if (!opened.ok) return finishWithProblems(opened.problems);
   const folder = opened.value;
   const children = startNodes(folder, flags, extras, prepared);
@@ -136,7 +136,7 @@ async function runSwarm({ file, words, flags, extras, prepared, hosts, conduct }
     await endChildren();
     return finishWithProblems(seed.problems);
   }
-  scouts.invite(seed.value.ticket);
+  scouts.sendTicket(seed.value.ticket);
   const ended = await untilJoined(scouts, seed.value.node, clock);
   if (isInterrupted()) {
     await endChildren();
@@ -152,10 +152,10 @@ async function runSwarm({ file, words, flags, extras, prepared, hosts, conduct }
   }
   saveTicket(folder, seed.value);
   children.onExit(seed.value.node.nodeExited);
-  children.invite(seed.value.ticket);
+  children.sendTicket(seed.value.ticket);
   if (outputs.value?.scrape != null && !flags.quiet) err(metricsText(outputs.value.scrape.url, flags.metricsListen?.port === 0, folder));
-  const made = madeNodes(children, scouts, seed.value.node, join(folder, RUN_FILES.nodes, 'seed'), flags);
-  finish(await conduct({ seed: seed.value, prepared, folder, flags, made }));
+  const managed = managedNodes(children, scouts, seed.value.node, join(folder, RUN_FILES.nodes, 'seed'), flags);
+  finish(await drive({ seed: seed.value, prepared, folder, flags, managed }));
   if (isAddress(file)) err(`the scenario of this run is saved in ${join(folder, RUN_FILES.scenario)}`);
 }
 
@@ -163,12 +163,12 @@ async function runSwarm({ file, words, flags, extras, prepared, hosts, conduct }
  * Fails fast for a URL run whose target refuses connections, instead of collecting errors for 30 seconds. A scenario
  * file is not checked, because it may expect that.
  */
-async function refusalOf({ scenario }: PreparedRun): Promise<Problem | null> {
-  const place = targetsOf(scenario).find((target) => !target.endsWith('*')) ?? '';
+async function checkTargetListening({ scenario }: PreparedRun): Promise<Problem | null> {
+  const address = targetsOf(scenario).find((target) => !target.endsWith('*')) ?? '';
   const isOverTcp = scenario.groups.every(({ type }) => type !== 'sip');
-  if (!isOverTcp || !(await isRefused(hostOf(place), Number(place.slice(place.lastIndexOf(':') + 1))))) return null;
+  if (!isOverTcp || !(await isConnectionRefused(hostOf(address), Number(address.slice(address.lastIndexOf(':') + 1))))) return null;
   const hint = 'start the service or use another address; quilt-swarm target starts a test server';
-  return { code: 'QUILT_TARGET_REFUSED', message: `nothing is listening at ${place}: connection refused`, hint };
+  return { code: 'QUILT_TARGET_REFUSED', message: `nothing is listening at ${address}: connection refused`, hint };
 }
 
 function startNodes(folder: string, flags: Flags, extras: Extras, { plan }: PreparedRun): ChildNodes {
@@ -178,12 +178,12 @@ function startNodes(folder: string, flags: Flags, extras: Extras, { plan }: Prep
   const workers = flags.workers ?? Math.min(workersFor(coresEach), shardCount);
   const common = [
     ...['--cores', String(coresEach), '--workers', String(workers), '--listen', LISTEN],
-    ...artifactWords(flags),
+    ...artifactArgs(flags),
     ...(extras.folder === null ? [] : ['--extras', extras.folder]),
   ];
   const children = Array.from({ length: flags.nodes }, (_, index) => {
     const name = `node-${index + 1}`;
-    return { name, words: ['join', '--label', `name=${name}`, ...common, ...localOutputWords(flags, index + 1)] };
+    return { name, args: ['join', '--label', `name=${name}`, ...common, ...localOutputArgs(flags, index + 1)] };
   });
   return startChildNodes({ clock, folder: join(folder, RUN_FILES.nodes), children });
 }
@@ -191,7 +191,7 @@ function startNodes(folder: string, flags: Flags, extras: Extras, { plan }: Prep
 function startScouts(folder: string, flags: Flags, hosts: readonly KnownHost[]): ChildNodes {
   const children = hosts.map((host, index) => ({
     name: `scout-${index + 1}`,
-    words: [...scoutWords(host), ...localOutputWords(flags, flags.nodes + index + 1)],
+    args: [...scoutArgs(host), ...localOutputArgs(flags, flags.nodes + index + 1)],
   }));
   return startChildNodes({ clock, folder: join(folder, RUN_FILES.nodes), children });
 }
@@ -199,19 +199,19 @@ function startScouts(folder: string, flags: Flags, hosts: readonly KnownHost[]):
 const metricsText = (url: string, isAnyPort: boolean, runFolder: string): string =>
   `metrics at ${url}; the nodes use ${isAnyPort ? `the ports in ${join(runFolder, RUN_FILES.nodes)}/*/output.log` : 'the following ports'}`;
 
-function madeNodes(children: ChildNodes, scouts: ChildNodes, seed: NodeProcess, seedFolder: string, { artifacts }: Flags): MadeNodes {
+function managedNodes(children: ChildNodes, scouts: ChildNodes, seed: NodeProcess, seedFolder: string, { artifacts }: Flags): ManagedNodes {
   let isEnding = false;
   return {
     stopMsMax: END_MS_MAX,
-    share: (bundleHash) => children.share(seedFolder, bundleHash),
-    watch(say, giveUp) {
+    shareBundle: (bundleHash) => children.linkBlob(seedFolder, bundleHash),
+    watch(print, giveUp) {
       // Once the swarm has formed, it detects a lost node itself. Before that, it would wait for the node until the
       // timeout.
       for (const { name, exited, output } of children.nodes) {
         void exited.then((how) => {
           if (isEnding || seed.status().phase !== 'forming') return;
           isEnding = true;
-          for (const line of output().split('\n').filter(Boolean)) say(`${name}: ${line}`);
+          for (const line of output().split('\n').filter(Boolean)) print(`${name}: ${line}`);
           giveUp({ exit: 'capacityNeverReached', message: `${name} exited before the run started (${how})` });
         });
       }
@@ -234,7 +234,7 @@ function madeNodes(children: ChildNodes, scouts: ChildNodes, seed: NodeProcess, 
 }
 
 /** `argv` holds the arguments after the command name, which are recorded in the run folder. */
-export function command(words: readonly string[] = []): Command {
+export function command(argv: readonly string[] = []): Command {
   const runs = new Command('run')
     .description('run a load test on this machine')
     .addArgument(
@@ -252,15 +252,15 @@ export function command(words: readonly string[] = []): Command {
       (path, all: string[]) => [...all, path],
       [],
     )
-    .action((file: string, flags: WrittenFlags & OnceFlags, parsed: Command) => {
+    .action((file: string, flags: RawRunFlags & OnceFlags, parsed: Command) => {
       const problems = onceFlagProblems(parsed);
       if (problems.length > 0) return finishWithProblems(problems);
       return startWith(flags, async (extras) =>
-        flags.once ? (await import('./parts/once/run-once.ts')).runOnce(file, flags, extras) : runScenario(file, flags, extras, words),
+        flags.once ? (await import('./parts/once/run-once.ts')).runOnce(file, flags, extras) : runScenario(file, flags, extras, argv),
       );
     });
   for (const option of [...onceOptions(), ...gateOptions()]) runs.addOption(option);
   return addRunFlags(runs);
 }
 
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(argv), consoleWords(argv));
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(argv), withConsoleDefault(argv));

@@ -7,7 +7,7 @@ import { err } from '../adapters/terminal.ts';
 import { fail, ok } from '../base/errors.ts';
 import type { StatusView } from '../runtime/node-status.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
-import { cutOff, giveOrder, keyOption, runIdOf, unknownGroup } from './parts/give-order.ts';
+import { keyOption, noCoordinatorProblem, runIdOf, sendOperatorCommandTo, unknownGroup } from './parts/give-order.ts';
 import { PathArgument } from './parts/path-argument.ts';
 
 type Amount = { readonly factor: number } | { readonly percent: number };
@@ -19,7 +19,7 @@ interface Flags {
 
 const FACTOR_MAX = 100;
 /** Every node must have received the command by then. The log replicates in well under a second. */
-const AHEAD_S_DEFAULT = 3;
+const DELAY_S_DEFAULT = 3;
 
 function amountArgument(text: string): Amount {
   const percent = /^([+-]\d+(?:\.\d+)?)%$/.exec(text.trim());
@@ -47,7 +47,7 @@ const factorOf = (amount: Amount, now: number): number =>
 
 async function scale(group: string, amount: Amount, where: string | undefined, flags: Flags): Promise<void> {
   let factor = 1;
-  const given = await giveOrder(where, flags.key, (status) => {
+  const given = await sendOperatorCommandTo(where, flags.key, (status) => {
     const runId = runIdOf(status);
     if (!runId.ok) return runId;
     const unknown = unknownGroup(status, group);
@@ -59,7 +59,7 @@ async function scale(group: string, amount: Amount, where: string | undefined, f
         hint: 'load can be scaled only while the run is running',
       });
     }
-    if (status.silentMs !== undefined) return fail(cutOff(status.silentMs));
+    if (status.silentMs !== undefined) return fail(noCoordinatorProblem(status.silentMs));
     factor = factorOf(amount, factorNow(status, group));
     const atMs = Math.max(0, status.sinceT0Ms) + flags.in * 1000;
     return ok({ order: 'scale', runId: runId.value, scale: { group, factor, atMs } });
@@ -74,7 +74,7 @@ export function command(): Command {
     .argument('<group>', "name of a scenario group, or '*' for all groups")
     .argument('<amount>', 'multiplier of the planned load (1.5), or a change to the current load (+20%, -20%)', amountArgument)
     .addArgument(new PathArgument('[where]', 'run folder, data folder or ticket (default: the latest run)'))
-    .option('--in <seconds>', 'delay before the change takes effect', secondsArgument, AHEAD_S_DEFAULT)
+    .option('--in <seconds>', 'delay before the change takes effect', secondsArgument, DELAY_S_DEFAULT)
     .addOption(keyOption())
     .action(scale);
 }

@@ -7,19 +7,19 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { err } from '../adapters/terminal.ts';
 import { formatDuration } from '../base/duration.ts';
-import type { Hands } from '../goblin/hands.ts';
-import type { Outcome } from '../goblin/types.ts';
-import { openMeters } from '../scout/meters/meters.ts';
+import type { FaultExecutor } from '../goblin/hands.ts';
+import type { FaultOutcome } from '../goblin/types.ts';
+import { openHostMeters } from '../scout/meters/meters.ts';
 import { composeNode } from './parts/compose-node.ts';
 import { finish, finishWithProblems, nameValue, runCommand } from './parts/finish.ts';
-import { healHostLeftovers, openHostHands } from './parts/host-hands.ts';
+import { healHostLeftovers, openHostFaultExecutor } from './parts/host-hands.ts';
 import { readTicket, settingsOf, watchJoining } from './parts/joining.ts';
 import { forgetHeaders, type OutputFlags, openOutputs, outputOptions } from './parts/outputs.ts';
 import { ticketArgument } from './parts/parent-ticket.ts';
-import { deedLines } from './parts/play-view.ts';
+import { hostResultLines } from './parts/play-view.ts';
 import { programVersion } from './parts/program-version.ts';
-import { hostLines, ownAddresses, readHost } from './parts/scout-host.ts';
-import { becomeLean } from './parts/scout-lean.ts';
+import { ownAddresses, readScoutHost, scoutHostLines } from './parts/scout-host.ts';
+import { restartWithLowMemory } from './parts/scout-lean.ts';
 import { leaveOnSignals, leaveWithParent } from './parts/signals.ts';
 
 interface Flags extends OutputFlags {
@@ -30,8 +30,8 @@ interface Flags extends OutputFlags {
   readonly withParent?: true;
 }
 
-function sayOutcome(what: string, { is, ...told }: Outcome, touched: readonly string[] = []): void {
-  for (const line of deedLines(what, { state: is, touched, why: '', commands: [], ...told })) err(line);
+function printOutcome(what: string, { is, ...details }: FaultOutcome, touched: readonly string[] = []): void {
+  for (const line of hostResultLines(what, { state: is, touched, why: '', commands: [], ...details })) err(line);
 }
 
 /** Returns false if a fault remains or the journal cannot be read. */
@@ -41,7 +41,7 @@ async function maybeHeal(journal: string | undefined): Promise<boolean> {
     finishWithProblems(leftovers.problems);
     return false;
   }
-  for (const { name, runId, touched, outcome } of leftovers.value) sayOutcome(`${name}, left by run ${runId}`, outcome, touched);
+  for (const { name, runId, touched, outcome } of leftovers.value) printOutcome(`${name}, left by run ${runId}`, outcome, touched);
   if (leftovers.value.every(({ outcome }) => outcome.is !== 'stuck')) return true;
   err('the scout cannot join while this host has unhealed faults');
   finish('faultNotReverted');
@@ -49,27 +49,27 @@ async function maybeHeal(journal: string | undefined): Promise<boolean> {
 }
 
 /** Wraps the executor to log every fault, for anyone who watches the host or reads its system log later. */
-const aloud = (hands: Hands, onStuck: () => void): Hands => ({
-  refusal: (fault, surroundings) => hands.refusal(fault, surroundings),
-  carryOut(task, tell) {
+const withLogging = (executor: FaultExecutor, onStuck: () => void): FaultExecutor => ({
+  preflight: (fault, peers) => executor.preflight(fault, peers),
+  apply(task, onOutcome) {
     const { name, text, forMs } = task.fault;
     err(`injecting ${name}${forMs === 0 ? '' : ` for ${formatDuration(forMs)}`}: ${text}`);
-    hands.carryOut(task, (outcome, atMs) => {
-      tell(outcome, atMs);
-      sayOutcome(name, outcome);
+    executor.apply(task, (outcome, atMs) => {
+      onOutcome(outcome, atMs);
+      printOutcome(name, outcome);
       if (outcome.is === 'stuck') onStuck();
     });
   },
-  heal: (id, why) => hands.heal(id, why),
-  renew: (untilMs) => hands.renew(untilMs),
-  close: () => hands.close(),
+  heal: (id, why) => executor.heal(id, why),
+  renew: (untilMs) => executor.renew(untilMs),
+  close: () => executor.close(),
 });
 
 async function scout(argument: string | undefined, flags: Flags): Promise<void> {
   const ticket = readTicket(await ticketArgument(argument, flags.withParent === true), 'scout');
   // Heal before reporting any input error, because the ticket may have expired during a reboot.
   if (!(await maybeHeal(flags.journal))) return;
-  const host = readHost(flags.allow, flags.label);
+  const host = readScoutHost(flags.allow, flags.label);
   if (!ticket.ok || !host.ok) return finishWithProblems([ticket, host].flatMap((each) => (each.ok ? [] : each.problems)));
   const outputs = await openOutputs(flags, { keepsRun: false });
   forgetHeaders();
@@ -77,10 +77,10 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
   const { swarmId } = ticket.value;
   const file = host.value;
   const dataFolder = flags.data ?? join('.quilt', `${swarmId}-${process.pid}`);
-  for (const line of hostLines(file)) err(line);
-  const meters = openMeters({ file, labels: file.labels, complain: err });
+  for (const line of scoutHostLines(file)) err(line);
+  const meters = openHostMeters({ file, labels: file.labels, reportError: err });
   let isStuck = false;
-  const hands = aloud(openHostHands(file, flags.journal), () => {
+  const executor = withLogging(openHostFaultExecutor(file, flags.journal), () => {
     isStuck = true;
   });
   err(`joining swarm ${swarmId}; data in ${dataFolder}`);
@@ -97,7 +97,7 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
     isPatient: true,
     version: programVersion(),
     outputs: outputs.value,
-    host: { ownSeries: meters.take, scout: { hands, addresses: ownAddresses() } },
+    host: { ownSeries: meters.take, scout: { hands: executor, addresses: ownAddresses() } },
   });
   if (!composed.ok) return finishWithProblems(composed.problems);
   if (flags.withParent === true) leaveWithParent(composed.value.node);
@@ -105,13 +105,13 @@ async function scout(argument: string | undefined, flags: Flags): Promise<void> 
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
   const watch = watchJoining(composed.value, swarmId);
   const left = await composed.value.exited;
-  watch.sayLeft(left);
+  watch.reportLeft(left);
   await meters.close();
   finish(isStuck ? 'faultNotReverted' : left.exit);
 }
 
 export function command(): Command {
-  const verb = new Command('scout')
+  const cli = new Command('scout')
     .description('monitor a host of the system under test and inject the faults that its scout.yaml allows')
     .argument('[ticket]', 'ticket printed by quilt-swarm seed, or @FILE (default: $QUILT_TICKET)')
     .option('--allow <file>', 'scout.yaml that lists what to monitor and which faults are allowed (default: no faults)')
@@ -123,11 +123,11 @@ export function command(): Command {
     )
     .option('--with-parent', 'undo all faults and exit when standard input closes (used by run)')
     .action(scout);
-  for (const option of outputOptions()) verb.addOption(option);
-  return verb;
+  for (const option of outputOptions()) cli.addOption(option);
+  return cli;
 }
 
 export function run(argv: readonly string[]): Promise<number> {
-  becomeLean(argv);
+  restartWithLowMemory(argv);
   return runCommand(command(), argv);
 }

@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { err, out } from '../adapters/terminal.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
-import { cutForNodes } from '../plan/cut-for-nodes.ts';
+import { shardForNodes } from '../plan/cut-for-nodes.ts';
 import { makeFolder } from '../runtime/make-folder.ts';
 import { RUN_FILES } from '../runtime/run-folder.ts';
 import { openWorkingStore } from './parts/artifact-store.ts';
 import { composeSeed } from './parts/compose-seed.ts';
-import { conductRun } from './parts/conduct-run.ts';
-import { consoleWords } from './parts/console-flags.ts';
+import { driveRun } from './parts/conduct-run.ts';
+import { withConsoleDefault } from './parts/console-flags.ts';
 import type { Extras } from './parts/extras.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from './parts/finish.ts';
 import { type GateFlags, gateOptions } from './parts/gate-flags.ts';
@@ -49,7 +49,7 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   if (!minNodes.ok) return finishWithProblems(minNodes.problems);
   const prepared = flags.scenario === undefined ? ok(null) : await prepareRun(flags.scenario, flags, extras);
   if (!prepared.ok) return finishWithProblems(prepared.problems);
-  const planned = prepared.value && cutForNodes(prepared.value, flags.expectNodes);
+  const planned = prepared.value && shardForNodes(prepared.value, flags.expectNodes);
   const gate = await runGateOf(flags.scenario, flags);
   if (!gate.ok) return finishWithProblems(gate.problems);
   const artifacts = await openWorkingStore(flags);
@@ -57,7 +57,7 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   const isInterrupted = holdSignals();
   const swarm = makeSwarm();
   const folder = flags.data ?? join('.quilt', `${swarm.swarmId}-seed`);
-  const free = takeFolder(folder);
+  const free = claimFolder(folder);
   if (!free.ok) return finishWithProblems(free.problems);
   const outputs = await openOutputs(flags, { keepsRun: true });
   if (!outputs.ok) return finishWithProblems(outputs.problems);
@@ -97,12 +97,12 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
   const atLeast = minNodes.value < flags.expectNodes ? ` (at least ${minNodes.value})` : '';
   err(`swarm ${swarm.swarmId}: waiting for ${flags.expectNodes} nodes${atLeast}; operator key in ${join(folder, RUN_FILES.operatorKey)}`);
-  const exit = await conductRun({ seed: seed.value, prepared: planned, folder, flags, made: null }, openNodeConsole);
+  const exit = await driveRun({ seed: seed.value, prepared: planned, folder, flags, managed: null }, openNodeConsole);
   finish(await gate.value(exit, runFolder));
 }
 
 /** Fails with QUILT_DATA_FOLDER. */
-function takeFolder(folder: string): Result<null> {
+function claimFolder(folder: string): Result<null> {
   try {
     makeFolder(folder, 0o700);
   } catch (error) {
@@ -139,4 +139,4 @@ export function command(): Command {
   return addRunFlags(seeds, { quiet: 'hide progress messages', json: 'print the summary as JSON, after the ticket' });
 }
 
-export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), consoleWords(argv));
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), withConsoleDefault(argv));

@@ -11,26 +11,26 @@ import { type ExitName, ok, type Problem } from '../base/errors.ts';
 import { SHARDS_MAX } from '../plan/plan.ts';
 import { sum } from '../report/numbers.ts';
 import { sizePage } from '../report/page/size-page.ts';
-import { answersOf, exitOf } from '../report/size/answers.ts';
+import { searchResultsOf, sizingExitOf } from '../report/size/answers.ts';
 import type { Sizing } from '../report/size/types.ts';
-import { loadText, sizingText } from '../report/size/words.ts';
+import { formatSearchLoad, formatSizing } from '../report/size/words.ts';
 import { launch, command as launchVerb } from './launch.ts';
-import type { ConductInit } from './parts/conduct-run.ts';
+import type { DriveRunOptions } from './parts/conduct-run.ts';
 import type { Extras } from './parts/extras.ts';
 import { finishWithProblems, runCommand, wholeNumber, wholePercent } from './parts/finish.ts';
-import type { WrittenFlags as LaunchFlags } from './parts/launch-types.ts';
+import type { RawLaunchFlags as LaunchFlags } from './parts/launch-types.ts';
 import { durationArgument, joinWithinOption, nodesFor, nodesOption, runFolderOption, workersOption } from './parts/node-options.ts';
 import { PathArgument } from './parts/path-argument.ts';
 import { runFlags, startWith } from './parts/run-flags.ts';
 import { scenarioArgument } from './parts/scenario-argument.ts';
-import { conductSearch, type Searched } from './parts/size-conduct.ts';
+import { driveSearch, type SearchOutcome } from './parts/size-conduct.ts';
 import { type JoinedFlags, runJoined } from './parts/size-joined.ts';
-import { generatorSize, machinesAt, stretched } from './parts/size-machines.ts';
+import { generatorSize, instancesInRegions, scaledPlan } from './parts/size-machines.ts';
 import { type PreparedSearch, prepareSearch, type SearchFlags } from './parts/size-prepare.ts';
 import { coordinatorTimeoutOption } from './parts/swarm-options.ts';
-import { runPrepared, command as runVerb, type WrittenFlags } from './run.ts';
+import { type RawRunFlags, runPrepared, command as runVerb } from './run.ts';
 
-type Flags = WrittenFlags & SearchFlags & JoinedFlags & LaunchFlags & OwnFlags;
+type Flags = RawRunFlags & SearchFlags & JoinedFlags & LaunchFlags & OwnFlags;
 
 interface OwnFlags {
   readonly need?: number;
@@ -45,8 +45,13 @@ function loadArgument(text: string): number {
   return load;
 }
 
-async function tell(search: PreparedSearch, { steps, ending, split, left }: Searched, folder: string, flags: Flags): Promise<ExitName> {
-  const answers = answersOf(steps, flags.need);
+async function reportResult(
+  search: PreparedSearch,
+  { steps, ending, split, left }: SearchOutcome,
+  folder: string,
+  flags: Flags,
+): Promise<ExitName> {
+  const answers = searchResultsOf(steps, flags.need);
   const hasRunFailed = ending === 'swarm-failed' && left.exit !== 'stoppedByOperator' && left.exit !== 'pass';
   const sizing: Sizing = {
     sizingVersion: 1,
@@ -60,7 +65,7 @@ async function tell(search: PreparedSearch, { steps, ending, split, left }: Sear
     notes: [...search.notes, ...(hasRunFailed ? [`The run ended: ${left.message}`] : [])],
   };
   const json = JSON.stringify(sizing);
-  for (const line of flags.json ? [json] : ['', ...sizingText(sizing).split('\n'), '']) out(line);
+  for (const line of flags.json ? [json] : ['', ...formatSizing(sizing).split('\n'), '']) out(line);
   try {
     writeFileSync(join(folder, 'size.json'), `${json}\n`);
     writeFileSync(join(folder, 'size.html'), sizePage(sizing));
@@ -68,39 +73,39 @@ async function tell(search: PreparedSearch, { steps, ending, split, left }: Sear
   } catch (error) {
     err(`the result could not be written: ${(error as Error).message}`);
   }
-  return hasRunFailed ? left.exit : exitOf(sizing);
+  return hasRunFailed ? left.exit : sizingExitOf(sizing);
 }
 
 async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
-  const rented = flags.on.length === 0 ? ok([]) : parseLaunchRequests(flags.on);
-  if (!rented.ok) return finishWithProblems(rented.problems);
-  const prepared = await prepareSearch(file, flags, extras, flags.expectNodes ?? sum(rented.value.map(({ count }) => count)));
+  const cloudRequests = flags.on.length === 0 ? ok([]) : parseLaunchRequests(flags.on);
+  if (!cloudRequests.ok) return finishWithProblems(cloudRequests.problems);
+  const prepared = await prepareSearch(file, flags, extras, flags.expectNodes ?? sum(cloudRequests.value.map(({ count }) => count)));
   if (!prepared.ok) return finishWithProblems(prepared.problems);
   const search = prepared.value;
   const { rules, unit } = search;
-  const priced = flags.mix.length === 0 ? null : await machinesAt(search.run, flags.mix);
+  const priced = flags.mix.length === 0 ? null : await instancesInRegions(search.run, flags.mix);
   if (priced?.ok === false) return finishWithProblems(priced.problems);
-  const say = (text: string): void => (flags.quiet ? undefined : err(text));
+  const print = (text: string): void => (flags.quiet ? undefined : err(text));
   // Repeating the run from this folder uses the scenario as written.
-  const words = [file, ...Object.entries(flags.variable).flatMap(([name, value]) => ['-e', `${name}=${value}`])];
-  const conduct = async (init: ConductInit): Promise<ExitName> => {
-    say(
-      `searching from ${rules.from} up to ${loadText(rules.upTo, unit)}, with ${rules.holdS} steady seconds per step; Ctrl-C prints the results so far`,
+  const argv = [file, ...Object.entries(flags.variable).flatMap(([name, value]) => ['-e', `${name}=${value}`])];
+  const drive = async (init: DriveRunOptions): Promise<ExitName> => {
+    print(
+      `searching from ${rules.from} up to ${formatSearchLoad(rules.upTo, unit)}, with ${rules.holdS} steady seconds per step; Ctrl-C prints the results so far`,
     );
-    return tell(search, await conductSearch(init, search, say), init.folder, flags);
+    return reportResult(search, await driveSearch(init, search, print), init.folder, flags);
   };
-  const planned = { file, words, extras, prepared: search.run, conduct };
+  const planned = { file, argv, extras, prepared: search.run, drive };
   if (flags.expectNodes !== undefined) return runJoined(planned, flags.expectNodes, flags);
-  const { plan } = stretched(search.run, rules.upTo / rules.from);
+  const { plan } = scaledPlan(search.run, rules.upTo / rules.from);
   if (flags.on.length === 0) return runPrepared(planned, { ...flags, nodes: flags.nodes ?? nodesFor(plan) });
   // Here --mix only selects the regions for the estimate. The instances are useless without the search in this process,
   // so there is no committee.
   const launchFlags = { ...flags, mix: [], committee: 0, onCoordinatorLoss: 'terminate' } as const;
-  return launch(file, launchFlags, extras, [...words, ...launchWords(flags)], { ...planned, atMost: { scenario: search.highest, plan } });
+  return launch(file, launchFlags, extras, [...argv, ...launchArgs(flags)], { ...planned, peak: { scenario: search.highest, plan } });
 }
 
-function launchWords({ on, host, meshPort, bundlePort, image, maxCost, reserveAddresses }: Flags): string[] {
-  const valued = { '--host': host?.inUrl, '--mesh-port': meshPort, '--bundle-port': bundlePort, '--image': image, '--max-cost': maxCost };
+function launchArgs({ on, host, meshPort, bundlePort, image, maxCost, reserveAddresses }: Flags): string[] {
+  const valued = { '--host': host?.urlHost, '--mesh-port': meshPort, '--bundle-port': bundlePort, '--image': image, '--max-cost': maxCost };
   return [
     ...on.flatMap((machines) => ['--on', machines]),
     ...Object.entries(valued).flatMap(([flag, value]) => (value === undefined ? [] : [flag, String(value)])),
@@ -108,20 +113,20 @@ function launchWords({ on, host, meshPort, bundlePort, image, maxCost, reserveAd
   ];
 }
 
-const OF_A_LAUNCH = ['--on', '--host', '--mesh-port', '--bundle-port', '--image', '--reserve-addresses', '--max-cost', '--yes'];
-const OF_THIS_MACHINE = ['--nodes', '--workers', '--scout'];
+const LAUNCH_FLAGS = ['--on', '--host', '--mesh-port', '--bundle-port', '--image', '--reserve-addresses', '--max-cost', '--yes'];
+const LOCAL_FLAGS = ['--nodes', '--workers', '--scout'];
 /** Flags that apply to only one kind of swarm, with the flags that select that kind. */
 const ONLY_WITH: Readonly<Record<string, readonly string[]>> = {
-  ...Object.fromEntries(OF_A_LAUNCH.map((flag) => [flag, ['--on']])),
+  ...Object.fromEntries(LAUNCH_FLAGS.map((flag) => [flag, ['--on']])),
   '--listen': ['--expect-nodes'],
   '--announce': ['--expect-nodes'],
   '--join-within': ['--expect-nodes', '--on'],
 };
-const NOT_WITH: Readonly<Record<string, readonly string[]>> = { '--expect-nodes': [...OF_THIS_MACHINE, '--on'], '--on': OF_THIS_MACHINE };
+const NOT_WITH: Readonly<Record<string, readonly string[]>> = { '--expect-nodes': [...LOCAL_FLAGS, '--on'], '--on': LOCAL_FLAGS };
 
 /** Checks only the command line, because the environment may hold settings for other commands. */
-function swarmProblems(verb: Command): Problem[] {
-  const typed = verb.options.filter((option) => verb.getOptionValueSource(option.attributeName()) === 'cli').map(({ long }) => long ?? '');
+function swarmProblems(cli: Command): Problem[] {
+  const typed = cli.options.filter((option) => cli.getOptionValueSource(option.attributeName()) === 'cli').map(({ long }) => long ?? '');
   const isTyped = (flag: string): boolean => typed.includes(flag);
   const hint = 'nodes either run on this machine (--nodes), join (--expect-nodes) or are cloud instances (--on)';
   return typed
@@ -136,7 +141,7 @@ export function command(): Command {
   const shared = runFlags();
   const collect = (text: string, all: readonly string[]): string[] => [...all, text];
   const launches = launchVerb();
-  const verb: Command = new Command('size')
+  const cli: Command = new Command('size')
     .description('find the highest load that passes the thresholds; the search overloads the target')
     .addArgument(new PathArgument('<scenario>', 'scenario file or target URL').argParser(scenarioArgument))
     .requiredOption(
@@ -178,14 +183,14 @@ export function command(): Command {
     .option('--quiet', 'hide the steps and print only the result')
     .option('--json', 'print the result as JSON, after the ticket if there is one')
     .action((file: string, own: Flags) => {
-      const problems = swarmProblems(verb);
+      const problems = swarmProblems(cli);
       if (problems.length > 0) return finishWithProblems(problems);
       // The other flags of `run` and `launch` keep their defaults.
       const flags = { ...launches.opts(), ...runVerb().opts(), ...own };
       return startWith(flags, (extras) => size(file, flags, extras));
     });
-  for (const option of launches.options) if (OF_A_LAUNCH.includes(option.long ?? '')) verb.addOption(option);
-  return verb;
+  for (const option of launches.options) if (LAUNCH_FLAGS.includes(option.long ?? '')) cli.addOption(option);
+  return cli;
 }
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

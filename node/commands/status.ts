@@ -4,21 +4,21 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { renderBoard } from '../../tools/scoreboard/board.ts';
+import { renderDashboard } from '../../tools/scoreboard/board.ts';
 import { statusNodeLines } from '../../tools/scoreboard/status-nodes.ts';
 import { createStyle, type Style } from '../../tools/scoreboard/style.ts';
 import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
 import { columns, isTty, out, write } from '../adapters/terminal.ts';
-import { clean } from '../base/clean-text.ts';
+import { sanitizeLine } from '../base/clean-text.ts';
 import { ok, type Problem } from '../base/errors.ts';
-import type { Order } from '../core/messages.ts';
+import type { OperatorCommand } from '../core/messages.ts';
 import type { StatusView } from '../runtime/node-status.ts';
 import { RUN_FILES } from '../runtime/run-folder.ts';
 import { createRuntimeClock, wait } from '../runtime/runtime-clock.ts';
-import { askFor, type ControlTarget, findTarget } from './parts/control-client.ts';
+import { type ControlTarget, findTarget, queryNode } from './parts/control-client.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
-import { giveOrder, keyOption } from './parts/give-order.ts';
-import { startLiveBoard, wantsColor } from './parts/live-board.ts';
+import { keyOption, sendOperatorCommandTo } from './parts/give-order.ts';
+import { startLiveDashboard, wantsColor } from './parts/live-board.ts';
 import { PathArgument } from './parts/path-argument.ts';
 import { listenToRunKeys } from './parts/run-keys.ts';
 
@@ -30,17 +30,17 @@ interface Flags {
 }
 
 const WATCH_MS = 1000;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 const ROWS_MAX = 30;
 const EVENTS_SHOWN = 8;
 
 function statusLines(status: StatusView, style: Style): string[] {
-  const lines = renderBoard(status.board, { columns: columns(), rows: ROWS_MAX }, style);
-  lines.push(style.dim(` run ${clean(status.runId ?? '-')}, ${status.shardsOwned} of ${status.shards} shards owned`));
+  const lines = renderDashboard(status.board, { columns: columns(), rows: ROWS_MAX }, style);
+  lines.push(style.dim(` run ${sanitizeLine(status.runId ?? '-')}, ${status.shardsOwned} of ${status.shards} shards owned`));
   lines.push(...statusNodeLines(status, columns(), style));
   const startMs = status.sinceT0Ms === null ? null : status.sinceT0Ms;
   for (const { text, level } of status.notes.slice(-EVENTS_SHOWN)) {
-    lines.push(` ${level === 'info' ? style.dim('·') : style.warn('!')} ${clean(text)}`);
+    lines.push(` ${level === 'info' ? style.dim('·') : style.warn('!')} ${sanitizeLine(text)}`);
   }
   if (startMs === null) lines.push(style.dim(' the load has not started'));
   return lines;
@@ -58,7 +58,7 @@ function showFinished(folder: string | null, flags: Flags): boolean {
   if (!existsSync(path)) return false;
   const text = readFileSync(path, 'utf8');
   // Strip control characters, because the folder may be untrusted.
-  write(flags.json ? text : text.split('\n').map(clean).join('\n'));
+  write(flags.json ? text : text.split('\n').map(sanitizeLine).join('\n'));
   return true;
 }
 
@@ -67,44 +67,44 @@ async function watchLive(target: ControlTarget, where: string | undefined, flags
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   let last: StatusView | null = null;
   let problem: Problem | null = null;
-  const board = startLiveBoard({
+  const dashboard = startLiveDashboard({
     clock,
     color: wantsColor(flags.color),
     plain: false,
     async status() {
-      const status = await askFor<StatusView>(target, { ask: 'status' });
+      const status = await queryNode<StatusView>(target, { ask: 'status' });
       if (status.ok) last = status.value;
       else problem = status.problems[0] ?? null;
       return last;
     },
   });
-  let isLeft = false;
-  const give = (order: Order): void => {
-    giveOrder(where, flags.key, () => ok(order)).then((given) => {
-      for (const { message, hint } of given.ok ? [] : given.problems) board.print(`${message}  (${hint ?? ''})`);
+  let isInterrupted = false;
+  const sendCommand = (order: OperatorCommand): void => {
+    sendOperatorCommandTo(where, flags.key, () => ok(order)).then((given) => {
+      for (const { message, hint } of given.ok ? [] : given.problems) dashboard.print(`${message}  (${hint ?? ''})`);
     });
   };
   const stopKeys = listenToRunKeys({
     // Commands include the run ID, so keys have no effect until it is known.
     runId: () => last?.runId ?? '',
-    give,
+    sendCommand,
     status: () => last,
     interrupt: () => {
-      isLeft = true;
+      isInterrupted = true;
     },
-    say: (text) => board.print(text),
+    print: (text) => dashboard.print(text),
   });
-  while (problem === null && !isLeft) await wait(clock, LOOK_MS);
+  while (problem === null && !isInterrupted) await wait(clock, POLL_MS);
   stopKeys();
-  board.stop();
-  return isLeft ? null : problem;
+  dashboard.stop();
+  return isInterrupted ? null : problem;
 }
 
 async function watch(target: ControlTarget, where: string | undefined, flags: Flags): Promise<void> {
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   const style = createStyle(wantsColor(flags.color));
   for (;;) {
-    const status = await askFor<StatusView>(target, { ask: 'status' });
+    const status = await queryNode<StatusView>(target, { ask: 'status' });
     if (!status.ok) {
       if (!showFinished(target.folder, flags)) finishWithProblems(status.problems);
       return;

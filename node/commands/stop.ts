@@ -5,7 +5,7 @@ import { Command } from 'commander';
 import { err } from '../adapters/terminal.ts';
 import { ok } from '../base/errors.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
-import { giveOrder, keyOption, runIdOf, silenceText } from './parts/give-order.ts';
+import { keyOption, runIdOf, sendOperatorCommandTo, silenceText } from './parts/give-order.ts';
 import { PathArgument } from './parts/path-argument.ts';
 
 interface Flags {
@@ -16,7 +16,7 @@ interface Flags {
 
 async function stop(where: string | undefined, flags: Flags): Promise<void> {
   const mode = flags.now ? 'now' : 'drain';
-  const given = await giveOrder(where, flags.key, (status) => {
+  const given = await sendOperatorCommandTo(where, flags.key, (status) => {
     const runId = runIdOf(status);
     return runId.ok ? ok({ order: 'stop', runId: runId.value, mode, reason: flags.reason }) : runId;
   });

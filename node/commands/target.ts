@@ -3,12 +3,12 @@
 // service is a separate file in a build and is loaded only here.
 
 import { Command, Option } from 'commander';
-import { checkOptions, FIELDS } from '../../tools/target/options.ts';
+import { checkOptions, TARGET_FIELDS } from '../../tools/target/options.ts';
 import { err, isTty, out } from '../adapters/terminal.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
 import { aliased } from './parts/flag-aliases.ts';
 
-const options = FIELDS.map((field) => {
+const options = TARGET_FIELDS.map((field) => {
   const option = aliased(new Option(`--${field.flag} <${'min' in field ? 'number' : 'text'}>`, field.about));
   if ('choices' in field) option.choices(field.choices);
   // Number('') would be zero.
@@ -18,7 +18,7 @@ const options = FIELDS.map((field) => {
 });
 
 /** `first` resolves at the first signal or, if requested, when standard input closes. `again` resolves at the next. */
-function endings(isWithParent: boolean): { first: Promise<void>; again: Promise<void> } {
+function stopSignals(isWithParent: boolean): { first: Promise<void>; again: Promise<void> } {
   const first = Promise.withResolvers<void>();
   const again = Promise.withResolvers<void>();
   let count = 0;
@@ -41,7 +41,7 @@ async function serve(flags: Readonly<Record<string, unknown>>): Promise<void> {
     const message = `cannot listen on ${checked.value.host}: ${target.message}`;
     return finishWithProblems([{ code: 'QUILT_TARGET_LISTEN', message, hint: 'choose another --port or --host' }]);
   }
-  const { first, again } = endings(flags.exitOnStdinClose === true);
+  const { first, again } = stopSignals(flags.exitOnStdinClose === true);
   const { url, wsUrl, sipPort, h323Port, gatekeeperPort } = target;
   out(JSON.stringify({ ready: true, url, wsUrl, sipPort, ...(h323Port !== null && { h323Port, gatekeeperPort }) }));
   if (isTty()) err('press Ctrl-C to stop');

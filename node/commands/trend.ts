@@ -3,14 +3,14 @@
 
 import { Command } from 'commander';
 import { out } from '../adapters/terminal.ts';
-import { clean } from '../base/clean-text.ts';
+import { sanitizeLine } from '../base/clean-text.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
 import { openSummaryFile } from '../outputs/summary-file.ts';
 import { trendPage } from '../report/page/trend-page.ts';
 import type { Tags } from '../report/stats-types.ts';
 import { type FoundRun, gateExit, trendOf } from '../report/trend/trend.ts';
 import type { Trend } from '../report/trend/types.ts';
-import { headline, trendLines } from '../report/trend/words.ts';
+import { trendHeadline, trendLines } from '../report/trend/words.ts';
 import { planWarning } from '../report/view/run-pairs.ts';
 import { s3Options } from './parts/artifact-store.ts';
 import { finish, finishWithProblems, nameValue, runCommand, wholeNumber, wholePercent } from './parts/finish.ts';
@@ -71,7 +71,7 @@ async function showTrend(where: string, flags: Flags): Promise<void> {
     keepsTainted: flags.withTainted === true,
   });
   if (flags.json) out(JSON.stringify(trend));
-  else for (const line of flags.line ? [headline(trend)] : trendLines(trend)) out(clean(line));
+  else for (const line of flags.line ? [trendHeadline(trend)] : trendLines(trend)) out(sanitizeLine(line));
   if (flags.failWithin !== undefined) finish(gateExit(trend, runs, flags.failWithin));
   for (const file of files) if (file.ok) file.value(trend);
 }

@@ -4,11 +4,11 @@
 
 import { assignmentOf, chainOf } from './chain.ts';
 import type { Effects } from './events.ts';
-import { absorb, refKey } from './facts.ts';
+import { applyEntry, refKey } from './facts.ts';
 import { coordinatorsIn } from './leadership.ts';
 import { appendOwn, ingest, nextHeader } from './log.ts';
-import { type Entry, type EntryBodies, type EntryDraft, type EntryKind, isWordEntry, type NodeId } from './messages.ts';
-import { countRefused, type NodeState } from './state.ts';
+import { type Entry, type EntryBodies, type EntryDraft, type EntryKind, isFaultReportEntry, type NodeId } from './messages.ts';
+import { countRejected, type NodeState } from './state.ts';
 import { noteProgress } from './sync.ts';
 
 /**
@@ -47,7 +47,7 @@ const FOR_COORDINATOR: ReadonlySet<EntryKind> = new Set([
 ]);
 
 /** Kinds that change the set of anti-entropy neighbors. */
-const CHANGES_NEIGHBOURS: ReadonlySet<EntryKind> = new Set(['hello', 'down', 'roster', 'bye']);
+const CHANGES_NEIGHBORS: ReadonlySet<EntryKind> = new Set(['hello', 'down', 'roster', 'bye']);
 
 function gossip(effects: Effects, entry: Entry): void {
   const last = effects.publish[effects.publish.length - 1];
@@ -67,37 +67,37 @@ export function append<K extends EntryKind>(state: NodeState, effects: Effects, 
   const self = state.config.self;
   const entry = state.config.seal({ ...nextHeader(state.log, self), kind, body } as EntryDraft);
   appendOwn(state.log, entry);
-  absorb(state.facts, entry, state.config.verifyOrder);
+  applyEntry(state.facts, entry, state.config.verifyCommand);
   effects.persist.push(entry);
   noteProgress(state, self, null);
   refreshDerived(state);
   const coordinator = state.coordinator?.node;
   // Hundreds of nodes may report the outcome of one fault dispatch, and only the coordinator waits for those reports.
-  if (GOSSIPED.has(kind) && (coordinator === self || !isWordEntry(entry))) gossip(effects, entry);
+  if (GOSSIPED.has(kind) && (coordinator === self || !isFaultReportEntry(entry))) gossip(effects, entry);
   if (coordinator !== undefined && coordinator !== self && FOR_COORDINATOR.has(kind)) sendEntries(effects, coordinator, [entry]);
   return entry;
 }
 
 /** Appends a node's first entry. A returning node appends it again, which voids its previous `bye`. */
-export function sayHello(state: NodeState, effects: Effects): void {
+export function appendHello(state: NodeState, effects: Effects): void {
   const { incarnation, voter, role, capabilities, addresses, version } = state.config;
   append(state, effects, 'hello', { incarnation, voter, role, capabilities, addresses, version });
-  state.sync.neighboursDirty = true;
+  state.sync.neighborsDirty = true;
 }
 
 /**
  * Ingests entries from other nodes, whose signatures the caller has verified. `from` already holds them. Returns the
  * number of new entries accepted.
  */
-export function receive(state: NodeState, effects: Effects, entries: readonly Entry[], from: NodeId | null): number {
+export function receiveEntries(state: NodeState, effects: Effects, entries: readonly Entry[], from: NodeId | null): number {
   const accepted: Entry[] = [];
   for (const entry of entries) {
-    const refusal = ingest(state.log, entry, accepted);
-    if (refusal !== null) countRefused(state, refusal);
+    const rejection = ingest(state.log, entry, accepted);
+    if (rejection !== null) countRejected(state, rejection);
   }
   let notedAuthor: NodeId | null = null;
   for (const entry of accepted) {
-    absorb(state.facts, entry, state.config.verifyOrder);
+    applyEntry(state.facts, entry, state.config.verifyCommand);
     effects.keep.push(entry);
     if (entry.kind === 'hello') {
       effects.dial.push({ peer: entry.author, addresses: entry.body.addresses, connect: false, isRelay: entry.body.role === 'witness' });
@@ -105,7 +105,7 @@ export function receive(state: NodeState, effects: Effects, entries: readonly En
     }
     if (entry.kind === 'release')
       effects.report.push({ event: 'left', node: entry.author, claims: entry.body.claims.length, reason: entry.body.reason });
-    if (CHANGES_NEIGHBOURS.has(entry.kind)) state.sync.neighboursDirty = true;
+    if (CHANGES_NEIGHBORS.has(entry.kind)) state.sync.neighborsDirty = true;
     if (entry.author !== notedAuthor) noteProgress(state, entry.author, from);
     notedAuthor = entry.author;
   }
@@ -130,6 +130,6 @@ export function refreshDerived(state: NodeState): void {
   const key = tip === null ? '' : `${refKey(tip)}#${chain.length}`;
   if (key === state.assignmentFor) return;
   state.assignmentFor = key;
-  state.fold = (state.assignmentOf ?? assignmentOf)(plan, chain, chain.manifest.onNodeLoss, state.fold);
-  state.assignment = state.fold.assignment;
+  state.assignmentState = (state.assignmentOf ?? assignmentOf)(plan, chain, chain.manifest.onNodeLoss, state.assignmentState);
+  state.assignment = state.assignmentState.assignment;
 }

@@ -42,7 +42,7 @@ export function canRun(shard: Shard, capabilities: Capabilities): boolean {
   return true;
 }
 
-function whyUnplaceable(shard: Shard, bins: readonly Bin[]): string {
+function unplaceableReason(shard: Shard, bins: readonly Bin[]): string {
   if (bins.length === 0) return 'no load node is left';
   const typed = bins.filter((bin) => bin.capabilities.types.includes(shard.type));
   if (typed.length === 0) return `no node can run endpoints of type '${shard.type}'`;
@@ -137,7 +137,7 @@ function moveToJoiners({ shards, eligible }: Batch, placed: Map<ShardId, Bin>, j
   }
 }
 
-export interface Placement {
+export interface PlacementRequest {
   readonly plan: Plan;
   readonly previous: Assignment;
   /** Load nodes that are in the roster and not down. */
@@ -149,7 +149,7 @@ export interface Placement {
 }
 
 /** Places the movable shards. The result does not depend on the order of `nodes`. */
-export function place({ plan, previous, nodes, movable, onlyTo }: Placement): Assignment {
+export function placeShards({ plan, previous, nodes, movable, onlyTo }: PlacementRequest): Assignment {
   const bins = nodes
     .filter(({ role }) => role === 'load')
     .map(({ node, capabilities }): Bin => ({ node, capabilities, filledMillicores: 0 }));
@@ -186,7 +186,7 @@ export function place({ plan, previous, nodes, movable, onlyTo }: Placement): As
   // A shard that an earlier decision could not place stays unplaceable unless it is movable.
   const unplaceable = previous.unplaceable.filter(({ shard }) => !movable.has(shard));
   for (const batch of ownerless()) {
-    const reason = whyUnplaceable(batch.sample, bins);
+    const reason = unplaceableReason(batch.sample, bins);
     for (const { id } of batch.shards) unplaceable.push({ shard: id, reason });
   }
   return { owners, epochs, unplaceable };
@@ -195,5 +195,5 @@ export function place({ plan, previous, nodes, movable, onlyTo }: Placement): As
 /** Computes the initial assignment of a plan to these nodes. The `plan` command shows it, and the sealed roster produces it. */
 export function assign(plan: Plan, nodes: readonly RosterMember[]): Assignment {
   const movable = new Set(plan.shards.map((shard) => shard.id));
-  return place({ plan, previous: emptyAssignment(plan), nodes, movable, onlyTo: null });
+  return placeShards({ plan, previous: emptyAssignment(plan), nodes, movable, onlyTo: null });
 }

@@ -7,8 +7,8 @@
 import { unreachable } from '../base/assert.ts';
 import type { ExitName } from '../base/errors.ts';
 import type { NodeLossPolicy, Plan, ShardId } from '../plan/plan-types.ts';
-import { type Assignment, assign, place } from './assign.ts';
-import { claimKey, type DecisionEntry, type Facts, refKey, refOf } from './facts.ts';
+import { type Assignment, assign, placeShards } from './assign.ts';
+import { claimKey, type DecisionEntry, type LogFacts, refKey, refOf } from './facts.ts';
 import type { Coordinator } from './leadership.ts';
 import {
   type ChainPosition,
@@ -16,10 +16,10 @@ import {
   type DecisionRef,
   type EndReason,
   type EntryOf,
-  GAVE_BACK,
   type Manifest,
   type NodeId,
   type Phase,
+  RELEASED_SHARDS,
   type RosterMember,
 } from './messages.ts';
 import { firstCommittee, membersOf } from './quorum.ts';
@@ -78,7 +78,7 @@ export const emptyChain = (founder: NodeId): ChainView => ({
 });
 
 /** Returns the decisions from the first to `tip`, or null if one has not arrived yet. */
-function walk(facts: Facts, tip: DecisionRef | null): DecisionEntry[] | null {
+function walk(facts: LogFacts, tip: DecisionRef | null): DecisionEntry[] | null {
   const decisions: DecisionEntry[] = [];
   for (let ref = tip; ref !== null; ) {
     const entry = facts.decisions.get(refKey(ref));
@@ -89,25 +89,25 @@ function walk(facts: Facts, tip: DecisionRef | null): DecisionEntry[] | null {
   return decisions.reverse();
 }
 
-function manifestOf(facts: Facts, ref: DecisionRef | null): Manifest | null {
+function manifestOf(facts: LogFacts, ref: DecisionRef | null): Manifest | null {
   if (ref === null) return null;
-  const found = facts.orders.find(({ entry }) => entry.author === ref.author && entry.seq === ref.seq);
+  const found = facts.commands.find(({ entry }) => entry.author === ref.author && entry.seq === ref.seq);
   return found?.signed.order.order === 'manifest' ? found.signed.order.manifest : null;
 }
 
-function foldDecisions(facts: Facts, founder: NodeId, term: number, decisions: readonly DecisionEntry[]): ChainView | null {
+function buildChainView(facts: LogFacts, founder: NodeId, term: number, decisions: readonly DecisionEntry[]): ChainView | null {
   const roster = new Map<NodeId, RosterMember>();
   const silentMs = new Map<NodeId, number>();
   const votersEver = new Set([founder]);
-  const fold = { ...emptyChain(founder), term, length: decisions.length, decisions, roster, silentMs, votersEver };
+  const derived = { ...emptyChain(founder), term, length: decisions.length, decisions, roster, silentMs, votersEver };
   for (const [index, entry] of decisions.entries()) {
     switch (entry.kind) {
       case 'roster':
         if (roster.size === 0) {
-          fold.originals = new Set(entry.body.add.map(({ node }) => node));
-          fold.manifest = manifestOf(facts, entry.body.manifest);
-          if (fold.manifest === null) return null;
-          fold.phase = 'claiming';
+          derived.originals = new Set(entry.body.add.map(({ node }) => node));
+          derived.manifest = manifestOf(facts, entry.body.manifest);
+          if (derived.manifest === null) return null;
+          derived.phase = 'claiming';
         }
         for (const member of entry.body.add) {
           roster.set(member.node, member);
@@ -118,31 +118,31 @@ function foldDecisions(facts: Facts, founder: NodeId, term: number, decisions: r
         for (const removed of entry.body.nodes) silentMs.set(removed.node, removed.silentMs);
         break;
       case 'committee':
-        fold.committee = entry.body;
-        fold.committeeDecision = { term: entry.body.term, length: index + 1, decision: refOf(entry) };
+        derived.committee = entry.body;
+        derived.committeeDecision = { term: entry.body.term, length: index + 1, decision: refOf(entry) };
         for (const voter of entry.body.voters) votersEver.add(voter);
         break;
       case 'phase':
-        fold.phase = entry.body.phase;
-        if (entry.body.phase === 'running') [fold.t0SwarmMs, fold.startTerm] = [entry.body.atSwarmMs, entry.body.term];
-        if (entry.body.phase === 'draining') fold.endTerm = entry.body.term;
-        if (entry.body.reason !== null) [fold.endReason, fold.endMessage] = [entry.body.reason, entry.body.message];
-        if (entry.body.exit !== null) fold.exit = entry.body.exit;
+        derived.phase = entry.body.phase;
+        if (entry.body.phase === 'running') [derived.t0SwarmMs, derived.startTerm] = [entry.body.atSwarmMs, entry.body.term];
+        if (entry.body.phase === 'draining') derived.endTerm = entry.body.term;
+        if (entry.body.reason !== null) [derived.endReason, derived.endMessage] = [entry.body.reason, entry.body.message];
+        if (entry.body.exit !== null) derived.exit = entry.body.exit;
         break;
       default:
         unreachable(entry);
     }
-    fold.tip = refOf(entry);
+    derived.tip = refOf(entry);
   }
-  return { ...fold, voters: membersOf(fold.committee), down: new Set(silentMs.keys()) };
+  return { ...derived, voters: membersOf(derived.committee), down: new Set(silentMs.keys()) };
 }
 
 /** Returns the effective chain under this coordinator, or null while part of it is missing. */
-export function chainOf(facts: Facts, founder: NodeId, coordinator: Coordinator | null): ChainView | null {
+export function chainOf(facts: LogFacts, founder: NodeId, coordinator: Coordinator | null): ChainView | null {
   if (coordinator === null) return emptyChain(founder);
   const last = facts.decisionLast.get(`${coordinator.term}/${coordinator.node}`);
   const decisions = walk(facts, last === undefined ? coordinator.base : refOf(last));
-  return decisions === null ? null : foldDecisions(facts, founder, coordinator.term, decisions);
+  return decisions === null ? null : buildChainView(facts, founder, coordinator.term, decisions);
 }
 
 function loadNodes(roster: ReadonlyMap<NodeId, RosterMember>, down: ReadonlySet<NodeId>): RosterMember[] {
@@ -151,7 +151,7 @@ function loadNodes(roster: ReadonlyMap<NodeId, RosterMember>, down: ReadonlySet<
 
 /** Shards that a node released always move. Shards of a lost node move only if `reassign` is set. */
 function afterDown(plan: Plan, previous: Assignment, entry: EntryOf<'down'>, nodes: RosterMember[], reassign: boolean): Assignment {
-  const movesOn = new Map(entry.body.nodes.map(({ node, silentMs }) => [node, reassign || silentMs === GAVE_BACK]));
+  const movesOn = new Map(entry.body.nodes.map(({ node, silentMs }) => [node, reassign || silentMs === RELEASED_SHARDS]));
   const movable = new Set<ShardId>();
   const owners = previous.owners.map((owner, shard) => {
     const moves = owner === null ? undefined : movesOn.get(owner);
@@ -159,7 +159,7 @@ function afterDown(plan: Plan, previous: Assignment, entry: EntryOf<'down'>, nod
     return moves === false ? null : owner;
   });
   const kept = { ...previous, owners };
-  return movable.size === 0 ? kept : place({ plan, previous: kept, nodes, movable, onlyTo: null });
+  return movable.size === 0 ? kept : placeShards({ plan, previous: kept, nodes, movable, onlyTo: null });
 }
 
 function afterJoin(plan: Plan, previous: Assignment, entry: EntryOf<'roster'>, nodes: RosterMember[], reassign: boolean): Assignment {
@@ -169,11 +169,11 @@ function afterJoin(plan: Plan, previous: Assignment, entry: EntryOf<'roster'>, n
     const notStarted = from >= 0 && shard.kind === 'endpoints' && shard.startMs >= from;
     if (notStarted || (reassign && previous.owners[shard.id] === null)) movable.add(shard.id);
   }
-  return place({ plan, previous, nodes, movable, onlyTo: new Set(entry.body.add.map((member) => member.node)) });
+  return placeShards({ plan, previous, nodes, movable, onlyTo: new Set(entry.body.add.map((member) => member.node)) });
 }
 
 /** An assignment with the state needed to update it incrementally, so that a decision costs only the shards that it affects. */
-export interface AssignmentFold {
+export interface AssignmentState {
   readonly plan: Plan;
   /**
    * The number of decisions applied, and the last of them. Each decision references its predecessor, so a chain with
@@ -190,28 +190,28 @@ export interface AssignmentFold {
   readonly holders: Map<string, NodeId>;
 }
 
-function foldAssignment(fold: AssignmentFold, entry: DecisionEntry, policy: NodeLossPolicy): void {
-  const { plan, roster, down, assignment: before } = fold;
-  const reassign = policy.kind === 'reassign' || !fold.started;
+function applyDecision(derived: AssignmentState, entry: DecisionEntry, policy: NodeLossPolicy): void {
+  const { plan, roster, down, assignment: before } = derived;
+  const reassign = policy.kind === 'reassign' || !derived.started;
   if (entry.kind === 'roster') {
     for (const member of entry.body.add) {
       roster.set(member.node, member);
       down.delete(member.node);
     }
     const nodes = loadNodes(roster, down);
-    fold.assignment = before === null ? assign(plan, nodes) : afterJoin(plan, before, entry, nodes, reassign);
+    derived.assignment = before === null ? assign(plan, nodes) : afterJoin(plan, before, entry, nodes, reassign);
   } else if (entry.kind === 'down' && before !== null) {
     for (const { node } of entry.body.nodes) down.add(node);
-    fold.assignment = afterDown(plan, before, entry, loadNodes(roster, down), reassign);
+    derived.assignment = afterDown(plan, before, entry, loadNodes(roster, down), reassign);
   } else if (entry.kind === 'phase' && entry.body.phase === 'running') {
-    fold.started = true;
+    derived.started = true;
   }
-  fold.count += 1;
-  fold.last = entry;
-  if (fold.assignment === before) return;
-  fold.assignment?.owners.forEach((owner, shard) => {
-    const epoch = fold.assignment?.epochs[shard] ?? 0;
-    if (owner !== null && epoch !== before?.epochs[shard]) fold.holders.set(claimKey(shard, epoch), owner);
+  derived.count += 1;
+  derived.last = entry;
+  if (derived.assignment === before) return;
+  derived.assignment?.owners.forEach((owner, shard) => {
+    const epoch = derived.assignment?.epochs[shard] ?? 0;
+    if (owner !== null && epoch !== before?.epochs[shard]) derived.holders.set(claimKey(shard, epoch), owner);
   });
 }
 
@@ -219,11 +219,11 @@ function foldAssignment(fold: AssignmentFold, entry: DecisionEntry, policy: Node
  * Returns the assignment after the last decision of `chain`. Continues from `known` if that covers a prefix of the
  * chain, because the first decision costs shards x nodes and later ones are cheap.
  */
-export function assignmentOf(plan: Plan, chain: ChainView, policy: NodeLossPolicy, known: AssignmentFold | null): AssignmentFold {
-  const isBeginning = known !== null && known.plan === plan && known.count > 0 && chain.decisions[known.count - 1] === known.last;
-  const fold = isBeginning
+export function assignmentOf(plan: Plan, chain: ChainView, policy: NodeLossPolicy, known: AssignmentState | null): AssignmentState {
+  const isPrefix = known !== null && known.plan === plan && known.count > 0 && chain.decisions[known.count - 1] === known.last;
+  const derived = isPrefix
     ? known
     : { plan, count: 0, last: null, roster: new Map(), down: new Set<NodeId>(), started: false, assignment: null, holders: new Map() };
-  for (const entry of chain.decisions.slice(fold.count)) foldAssignment(fold, entry, policy);
-  return fold;
+  for (const entry of chain.decisions.slice(derived.count)) applyDecision(derived, entry, policy);
+  return derived;
 }

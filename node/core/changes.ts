@@ -4,12 +4,12 @@
 
 import type { Effects } from './events.ts';
 import { claimKey, refKey, refOf } from './facts.ts';
-import { GAVE_BACK, type NodeId } from './messages.ts';
+import { type NodeId, RELEASED_SHARDS } from './messages.ts';
 import { isJoint } from './quorum.ts';
-import { type Handover, type NodeState, swarmNow, type ToldState } from './state.ts';
+import { type Handover, type NodeState, type ReportedState, swarmNow } from './state.ts';
 import { reportStatusSoon } from './status-report.ts';
 
-export const createTold = (): ToldState => ({
+export const createReportedState = (): ReportedState => ({
   phase: null,
   endReason: null,
   assignment: null,
@@ -19,14 +19,14 @@ export const createTold = (): ToldState => ({
   committee: null,
   silentSinceMs: new Map(),
   down: null,
-  orders: new Set(),
+  commands: new Set(),
   handovers: 0,
   open: new Set(),
   moved: new Map(),
 });
 
 /** Maximum number of (from, to) pairs reported individually per decision. A wave of joiners takes shards from every node. */
-const PAIRS_TOLD_MAX = 12;
+const REPORTED_PAIRS_MAX = 12;
 
 interface Moves {
   readonly id: number;
@@ -35,23 +35,23 @@ interface Moves {
 
 function reportPairs(effects: Effects, { id, pairs }: Moves): void {
   const all = [...pairs.values()];
-  const isMany = all.length > PAIRS_TOLD_MAX;
-  const told = isMany ? all.slice(0, PAIRS_TOLD_MAX - 1) : all;
-  for (const pair of told) effects.report.push({ event: 'moved', ...pair, handover: id, isFirst: pair === told[0] });
+  const isMany = all.length > REPORTED_PAIRS_MAX;
+  const reported = isMany ? all.slice(0, REPORTED_PAIRS_MAX - 1) : all;
+  for (const pair of reported) effects.report.push({ event: 'moved', ...pair, handover: id, isFirst: pair === reported[0] });
   if (!isMany) return;
-  const rest = all.slice(told.length);
+  const rest = all.slice(reported.length);
   const shards = rest.reduce((sum, pair) => sum + pair.shards, 0);
   effects.report.push({ event: 'moved-more', shards, pairs: rest.length, handover: id });
 }
 
 /** Reports the shards that changed owner since the last report. */
 function reportMoves(state: NodeState, effects: Effects): void {
-  const { told, assignment } = state;
-  const before = told.assignment;
+  const { reported, assignment } = state;
+  const before = reported.assignment;
   if (before === assignment) return;
-  told.assignment = assignment;
+  reported.assignment = assignment;
   if (before === null || assignment === null || before.owners.length !== assignment.owners.length) return;
-  const moves: Moves = { id: told.handovers + 1, pairs: new Map() };
+  const moves: Moves = { id: reported.handovers + 1, pairs: new Map() };
   const pending: Handover['pending'][number][] = [];
   assignment.owners.forEach((to, shard) => {
     const from = before.owners[shard] ?? null;
@@ -60,19 +60,19 @@ function reportMoves(state: NodeState, effects: Effects): void {
     move.shards += 1;
     moves.pairs.set(`${from} ${to}`, move);
     pending.push({ shard, epoch: assignment.epochs[shard] ?? 0, to });
-    told.moved.set(shard, { from, atMs: state.nowMs });
+    reported.moved.set(shard, { from, atMs: state.nowMs });
   });
   if (pending.length > 0) {
-    told.handovers = moves.id;
+    reported.handovers = moves.id;
     const from = new Set([...moves.pairs.values()].map((move) => move.from));
-    told.open.add({ id: moves.id, beganMs: state.nowMs, count: pending.length, from, pending });
+    reported.open.add({ id: moves.id, beganMs: state.nowMs, count: pending.length, from, pending });
     reportPairs(effects, moves);
   }
   // An unplaceable shard leaves a gap in the load of a continuing run. The coordinator reports it once.
-  const [misfit, ...more] = assignment.unplaceable.filter(({ shard }) => before.owners[shard] !== null);
-  if (misfit === undefined || state.leader === null || state.leader.resigned) return;
+  const [unplaced, ...more] = assignment.unplaceable.filter(({ shard }) => before.owners[shard] !== null);
+  if (unplaced === undefined || state.leader === null || state.leader.resigned) return;
   const others = more.length > 0 ? ` (and ${more.length} more)` : '';
-  effects.report.push({ event: 'problem', message: `shard ${misfit.shard} no longer fits on any node: ${misfit.reason}${others}` });
+  effects.report.push({ event: 'problem', message: `shard ${unplaced.shard} no longer fits on any node: ${unplaced.reason}${others}` });
 }
 
 /**
@@ -80,8 +80,8 @@ function reportMoves(state: NodeState, effects: Effects): void {
  * the last pending shard, so an open handover costs almost nothing.
  */
 function reportHandovers(state: NodeState, effects: Effects): void {
-  const { told, facts, assignment } = state;
-  for (const handover of told.open) {
+  const { reported, facts, assignment } = state;
+  for (const handover of reported.open) {
     const { id, pending, from, count, beganMs } = handover;
     for (let last = pending.at(-1); last !== undefined; last = pending.at(-1)) {
       const { shard, epoch, to } = last;
@@ -90,51 +90,51 @@ function reportHandovers(state: NodeState, effects: Effects): void {
       pending.pop();
     }
     if (pending.length > 0) continue;
-    told.open.delete(handover);
+    reported.open.delete(handover);
     const lost = [...from].filter((node) => state.chain.down.has(node));
     effects.report.push({ event: 'taken-over', handover: id, shards: count, lost, tookMs: Math.round(state.nowMs - beganMs) });
   }
 }
 
 /** Counts the shards of `node` in the last reported assignment. */
-const ownedBefore = ({ told }: NodeState, node: NodeId): number =>
-  (told.assignment?.owners ?? []).reduce((count, owner) => count + (owner === node ? 1 : 0), 0);
+const ownedBefore = ({ reported }: NodeState, node: NodeId): number =>
+  (reported.assignment?.owners ?? []).reduce((count, owner) => count + (owner === node ? 1 : 0), 0);
 
 /** Reports nodes that were declared down or have returned. Runs before the resulting moves are reported. */
 function reportDown(state: NodeState, effects: Effects): void {
-  const { told, chain, facts } = state;
-  if (told.down === chain.down || !state.chainComplete || chain.tip === null) return;
-  const before = told.down;
-  told.down = chain.down;
+  const { reported, chain, facts } = state;
+  if (reported.down === chain.down || !state.chainComplete || chain.tip === null) return;
+  const before = reported.down;
+  reported.down = chain.down;
   if (before === null) return;
   for (const [node, silentMs] of chain.silentMs) {
     if (before.has(node)) continue;
     // A node that released its shards or sent `bye` was already reported at that time.
-    if (silentMs === GAVE_BACK || facts.leaving.has(node) || facts.byes.has(node)) continue;
+    if (silentMs === RELEASED_SHARDS || facts.leaving.has(node) || facts.byes.has(node)) continue;
     // A new coordinator measures silence from its election. A node that missed the lost coordinator's heartbeats has
     // the more accurate value.
-    const missedMs = Math.round(state.nowMs - (told.silentSinceMs.get(node) ?? state.nowMs));
+    const missedMs = Math.round(state.nowMs - (reported.silentSinceMs.get(node) ?? state.nowMs));
     effects.report.push({ event: 'down', node, silentMs: Math.max(silentMs, missedMs), shards: ownedBefore(state, node) });
   }
   for (const node of before) if (!chain.down.has(node)) effects.report.push({ event: 'back', node });
 }
 
-function reportCommittee({ chain, told }: NodeState, effects: Effects): void {
+function reportCommittee({ chain, reported }: NodeState, effects: Effects): void {
   const { committee, committeeDecision } = chain;
-  if (told.committee === committee || committeeDecision === null || isJoint(committee)) return;
-  told.committee = committee;
+  if (reported.committee === committee || committeeDecision === null || isJoint(committee)) return;
+  reported.committee = committee;
   effects.report.push({ event: 'committee', voters: committee.voters });
 }
 
-function reportOrders(state: NodeState, effects: Effects): void {
-  const { told, facts, chain } = state;
+function reportCommands(state: NodeState, effects: Effects): void {
+  const { reported, facts, chain } = state;
   const runId = chain.manifest?.runId;
-  if (runId === undefined || told.orders.size === facts.orders.length) return;
+  if (runId === undefined || reported.commands.size === facts.commands.length) return;
   const sinceT0Ms = chain.t0SwarmMs === null ? null : swarmNow(state) - chain.t0SwarmMs;
-  for (const { entry, signed } of facts.orders) {
+  for (const { entry, signed } of facts.commands) {
     const key = refKey(refOf(entry));
-    if (told.orders.has(key)) continue;
-    told.orders.add(key);
+    if (reported.commands.has(key)) continue;
+    reported.commands.add(key);
     const { order } = signed;
     if (order.order === 'manifest' || order.runId !== runId) continue;
     if (order.order === 'scale') {
@@ -146,20 +146,20 @@ function reportOrders(state: NodeState, effects: Effects): void {
 }
 
 function reportSilence(state: NodeState, effects: Effects, isNew: boolean): void {
-  const { told, coordinator, config } = state;
-  const sinceMs = Math.max(state.election.heardMs, told.coordinatorSinceMs);
+  const { reported, coordinator, config } = state;
+  const sinceMs = Math.max(state.election.lastHeartbeatMs, reported.coordinatorSinceMs);
   const silentMs = state.nowMs - sinceMs;
   // An observer that has handed over to the committee is silent by design.
   const isExpected = coordinator !== null && coordinator.node !== config.self && state.chain.voters.has(coordinator.node);
   const isSilent = isExpected && silentMs > config.timing.leaseMs;
-  const wasSilent = told.isSilent;
-  told.isSilent = isSilent;
+  const wasSilent = reported.isSilent;
+  reported.isSilent = isSilent;
   if (coordinator === null || isSilent === wasSilent) return;
   if (isSilent) {
-    told.silentSinceMs.set(coordinator.node, sinceMs);
+    reported.silentSinceMs.set(coordinator.node, sinceMs);
     effects.report.push({ event: 'coordinator-silent', node: coordinator.node, silentMs: Math.round(silentMs) });
   } else if (!isNew && isExpected) {
-    told.silentSinceMs.delete(coordinator.node);
+    reported.silentSinceMs.delete(coordinator.node);
     effects.report.push({ event: 'coordinator-heard', node: coordinator.node });
   }
 }
@@ -169,19 +169,19 @@ export function reportChanges(state: NodeState, effects: Effects): void {
   reportDown(state, effects);
   reportMoves(state, effects);
   reportHandovers(state, effects);
-  const { chain, coordinator, told } = state;
-  if ((chain.phase !== told.phase || chain.endReason !== told.endReason) && state.chainComplete) {
-    [told.phase, told.endReason] = [chain.phase, chain.endReason];
+  const { chain, coordinator, reported } = state;
+  if ((chain.phase !== reported.phase || chain.endReason !== reported.endReason) && state.chainComplete) {
+    [reported.phase, reported.endReason] = [chain.phase, chain.endReason];
     effects.report.push({ event: 'phase', phase: chain.phase, reason: chain.endReason, message: chain.endMessage });
   }
-  const isNew = coordinator !== null && (coordinator.term !== told.coordinator?.term || coordinator.node !== told.coordinator.node);
+  const isNew = coordinator !== null && (coordinator.term !== reported.coordinator?.term || coordinator.node !== reported.coordinator.node);
   if (isNew) {
-    told.coordinator = coordinator;
-    told.coordinatorSinceMs = state.nowMs;
+    reported.coordinator = coordinator;
+    reported.coordinatorSinceMs = state.nowMs;
     reportStatusSoon(state);
     effects.report.push({ event: 'coordinator', node: coordinator.node, term: coordinator.term });
   }
   reportSilence(state, effects, isNew);
   reportCommittee(state, effects);
-  reportOrders(state, effects);
+  reportCommands(state, effects);
 }

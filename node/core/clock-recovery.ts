@@ -2,14 +2,14 @@
 // normally learns the time from the next coordinator. If it is the only voter, there will be no other coordinator, so
 // it requests the time from the members that still report to it.
 
-import { knowsSwarmTime, observe } from './clock.ts';
+import { addClockSample, hasSwarmTime } from './clock.ts';
 import type { Effects } from './events.ts';
 import type { Message, NodeId } from './messages.ts';
-import { votesAlone } from './quorum.ts';
+import { isSoleVoter } from './quorum.ts';
 import { type NodeState, swarmNow } from './state.ts';
 
 const needsTimeFrom = ({ chain, clock, config }: NodeState, node: NodeId): boolean =>
-  !knowsSwarmTime(clock) && votesAlone(chain.committee, config.self) && chain.roster.has(node);
+  !hasSwarmTime(clock) && isSoleVoter(chain.committee, config.self) && chain.roster.has(node);
 
 export function requestTimeIfLost(state: NodeState, effects: Effects, from: NodeId): void {
   if (needsTimeFrom(state, from)) effects.send.push({ to: from, message: { type: 'time-request', sentMs: state.nowMs } });
@@ -23,8 +23,8 @@ export function onTimeMessage(
 ): void {
   const { clock, chain, nowMs } = state;
   if (message.type === 'time-response') {
-    if (needsTimeFrom(state, from)) observe(clock, message.term, message.sentMs, nowMs, message.swarmMs);
-  } else if (knowsSwarmTime(clock) && chain.voters.has(from)) {
+    if (needsTimeFrom(state, from)) addClockSample(clock, message.term, message.sentMs, nowMs, message.swarmMs);
+  } else if (hasSwarmTime(clock) && chain.voters.has(from)) {
     effects.send.push({ to: from, message: { type: 'time-response', sentMs: message.sentMs, term: clock.term, swarmMs: swarmNow(state) } });
   }
 }

@@ -7,33 +7,33 @@ import type { ClockState } from './state.ts';
 /** Number of samples retained. The burst taken before T0 stays the best for a while, and more samples would only be older. */
 const SAMPLES_MAX = 32;
 /** Maximum relative drift of two machines' clocks: 100 ppm each (RFC 5905 assumes 15). A larger value discards good samples sooner. */
-const DRIFT_SHARE = 0.0002;
+const DRIFT_RATIO = 0.0002;
 
-export const createClock = (): ClockState => ({ offsetMs: 0, errorMs: Number.POSITIVE_INFINITY, term: 0, samples: [] });
+export const createClockState = (): ClockState => ({ offsetMs: 0, errorMs: Number.POSITIVE_INFINITY, term: 0, samples: [] });
 
 /** Returns whether this node has learned or established swarm time. If a node without it led a run that has a T0, swarm time would jump. */
-export const knowsSwarmTime = (clock: ClockState): boolean => clock.errorMs < Number.POSITIVE_INFINITY;
+export const hasSwarmTime = (clock: ClockState): boolean => clock.errorMs < Number.POSITIVE_INFINITY;
 
 /**
  * Records one round trip to the coordinator of `term`. `sentMs` and `receivedMs` are local times, and the coordinator
  * read `swarmMs` between them.
  */
-export function observe(clock: ClockState, term: number, sentMs: number, receivedMs: number, swarmMs: number): void {
+export function addClockSample(clock: ClockState, term: number, sentMs: number, receivedMs: number, swarmMs: number): void {
   const rttMs = receivedMs - sentMs;
   if (rttMs < 0) return;
   if (term !== clock.term) clock.samples.length = 0;
   clock.term = term;
   clock.samples.push({ rttMs, receivedMs, offsetMs: swarmMs + rttMs / 2 - receivedMs });
   if (clock.samples.length > SAMPLES_MAX) clock.samples.shift();
-  const errorMs = (sample: ClockState['samples'][number]): number => sample.rttMs / 2 + (receivedMs - sample.receivedMs) * DRIFT_SHARE;
+  const errorMs = (sample: ClockState['samples'][number]): number => sample.rttMs / 2 + (receivedMs - sample.receivedMs) * DRIFT_RATIO;
   const best = clock.samples.reduce((a, b) => (errorMs(b) <= errorMs(a) ? b : a));
   clock.offsetMs = best.offsetMs;
   clock.errorMs = errorMs(best);
 }
 
 /** Called on becoming coordinator. Swarm time continues from this node's estimate, or starts as its local clock. */
-export function lead(clock: ClockState, term: number): void {
+export function becomeTimeSource(clock: ClockState, term: number): void {
   clock.samples.length = 0;
   clock.term = term;
-  if (!knowsSwarmTime(clock)) clock.errorMs = 0;
+  if (!hasSwarmTime(clock)) clock.errorMs = 0;
 }

@@ -4,10 +4,10 @@
 
 import { isRelayedAddress } from '../base/multiaddr.ts';
 import { append } from './append.ts';
-import { BOUNDS } from './config.ts';
+import { CORE_LIMITS } from './config.ts';
 import type { Effects } from './events.ts';
 import { refKey } from './facts.ts';
-import { actsForMs, hasLeft, isResponsive, resign, sendHeartbeat } from './leader.ts';
+import { hasLeft, isResponsive, leaderLeaseMs, resign, sendHeartbeat } from './leader.ts';
 import { isAccepted } from './leadership.ts';
 import type { Committee, NodeId } from './messages.ts';
 import { hasQuorum, isJoint } from './quorum.ts';
@@ -40,7 +40,7 @@ function isAvailable(state: NodeState, leader: LeaderState, node: NodeId): boole
   const { chain, config, nowMs } = state;
   if (node === config.self) return true;
   if (hasLeft(state, node) || chain.down.has(node)) return false;
-  if (chain.voters.has(node)) return nowMs - (leader.echoedMs.get(node) ?? leader.sinceMs) < config.timing.ownerLeaseMs;
+  if (chain.voters.has(node)) return nowMs - (leader.ackedMs.get(node) ?? leader.sinceMs) < config.timing.ownerLeaseMs;
   return isResponsive(state, leader, node);
 }
 
@@ -61,19 +61,19 @@ function candidatesOf(state: NodeState, leader: LeaderState): Candidate[] {
 }
 
 /** Returns the committee size, which never shrinks. An even size tolerates no more failures than the next smaller odd size. */
-function sizeFor(all: readonly Candidate[], sitting: number): number {
+function sizeFor(all: readonly Candidate[], currentSize: number): number {
   const candidates = all.filter(({ isOriginal }) => isOriginal);
   const dedicated = candidates.filter(({ isDedicated }) => isDedicated).length;
-  const count = Math.min(BOUNDS.votersMax, dedicated >= DEDICATED_VOTERS_MIN ? dedicated : candidates.length);
-  return Math.max(sitting, count % 2 === 0 ? count - 1 : count);
+  const count = Math.min(CORE_LIMITS.votersMax, dedicated >= DEDICATED_VOTERS_MIN ? dedicated : candidates.length);
+  return Math.max(currentSize, count % 2 === 0 ? count - 1 : count);
 }
 
 /** Returns a rank that is compared lexicographically. Lower is better. */
 function rankOf(candidate: Candidate, chosen: readonly Candidate[], self: NodeId): number[] {
-  const sameVendor = chosen.filter(({ vendor }) => vendor === candidate.vendor);
-  const sameRegion = sameVendor.filter(({ region }) => region === candidate.region);
+  const sameProvider = chosen.filter(({ vendor }) => vendor === candidate.vendor);
+  const sameRegion = sameProvider.filter(({ region }) => region === candidate.region);
   const { node, isDedicated, isVoter, isOriginal, isRelayed } = candidate;
-  return [node !== self, !isVoter, !isOriginal, !isDedicated, isRelayed, sameRegion.length, sameVendor.length].map(Number);
+  return [node !== self, !isVoter, !isOriginal, !isDedicated, isRelayed, sameRegion.length, sameProvider.length].map(Number);
 }
 
 function isBefore(a: readonly number[], b: readonly number[]): boolean {
@@ -142,7 +142,8 @@ export function reviewCommittee(state: NodeState, effects: Effects, leader: Lead
   // The lease depends on the new voters as soon as the decision is made, so their last heartbeat acknowledgment must
   // stay valid until the next one.
   const isFresh = (node: NodeId): boolean =>
-    node === config.self || nowMs - (leader.echoedMs.get(node) ?? Number.NEGATIVE_INFINITY) < actsForMs(state) - config.timing.heartbeatMs;
+    node === config.self ||
+    nowMs - (leader.ackedMs.get(node) ?? Number.NEGATIVE_INFINITY) < leaderLeaseMs(state) - config.timing.heartbeatMs;
   const joint = { voters, outgoing: chain.committee.voters };
   if (hasQuorum(joint, isFresh)) decide(state, effects, leader, joint);
   else if (!wasNominating) sendHeartbeat(state, effects, leader);

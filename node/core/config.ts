@@ -2,7 +2,7 @@
 // ticket's wire version), whereas NodeConfig may differ. Functions that need keys (seal, verifyCommand) are injected,
 // and must be synchronous and deterministic.
 
-import type { Capabilities, Entry, EntryDraft, NodeId, NodeRole, SignedOrder } from './messages.ts';
+import type { Capabilities, Entry, EntryDraft, NodeId, NodeRole, SignedCommand } from './messages.ts';
 
 export interface Timing {
   /** Interval between the coordinator's heartbeats. Voters acknowledge each one. */
@@ -106,7 +106,7 @@ export interface NodeConfig {
    * How long this node continues without a coordinator, overriding Timing.graceMs. A node without load is cheap and is
    * where operators look, so it waits for the link to recover.
    */
-  readonly aloneMsMax?: number;
+  readonly isolatedMsMax?: number;
   /** Seed for this node's randomness (election jitter, neighbor selection). */
   readonly randomSeed: number;
   /** 1 at first start. The runtime increments and persists it at every start with the same data folder. */
@@ -114,7 +114,7 @@ export interface NodeConfig {
   /** Hashes and signs an entry. Deterministic: the same draft gives the same entry. */
   readonly seal: (draft: EntryDraft) => Entry;
   /** Returns whether this swarm's operator signed the command. */
-  readonly verifyOrder: (order: SignedOrder) => boolean;
+  readonly verifyCommand: (order: SignedCommand) => boolean;
 }
 
 /**
@@ -124,7 +124,7 @@ export interface NodeConfig {
 export const isObserver = ({ self, founder, voter }: NodeConfig): boolean => self === founder && !voter;
 
 /** Protocol limits. Anything beyond them is rejected, counted in the node's `refused` counters, and shown. */
-export const BOUNDS = {
+export const CORE_LIMITS = {
   /** Authors in the log. Without a limit, any holder of the swarm key could exhaust memory with new identities. */
   authorsMax: 4096,
   entriesPerAuthorMax: 20_000,
@@ -133,7 +133,7 @@ export const BOUNDS = {
   /** Entries in one direct message. */
   entriesPerMessageMax: 400,
   /** Neighbors that a node dials for anti-entropy. More would only add messages. */
-  neighboursMax: 4,
+  neighborsMax: 4,
   termMax: 1_000_000,
   /** Five voters survive the loss of two. Each further voter costs every node a connection. */
   votersMax: 5,

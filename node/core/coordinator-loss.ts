@@ -5,8 +5,8 @@
 
 import { append } from './append.ts';
 import type { Effects } from './events.ts';
-import { type EndReason, GAVE_BACK, type NodeId } from './messages.ts';
-import { votesAlone } from './quorum.ts';
+import { type EndReason, type NodeId, RELEASED_SHARDS } from './messages.ts';
+import { isSoleVoter } from './quorum.ts';
 import type { NodeState } from './state.ts';
 
 /** Allowance for a returning coordinator to learn of its successor, and for its entry to propagate. */
@@ -29,7 +29,7 @@ export function supersededTermsTick(state: NodeState, effects: Effects): void {
 function hasResigned({ chain, facts }: NodeState, node: NodeId, term: number): boolean {
   for (const { kind, body } of chain.decisions) {
     const removed = kind === 'down' && body.term > term ? body.nodes.find((one) => one.node === node) : undefined;
-    if (removed !== undefined) return removed.silentMs === GAVE_BACK;
+    if (removed !== undefined) return removed.silentMs === RELEASED_SHARDS;
   }
   return facts.leaving.has(node);
 }
@@ -53,7 +53,7 @@ export function lostTerm(state: NodeState, extraMs = 0): number | null {
   return absentTerms(state).find((term) => nowMs - (supersededMs.get(term) ?? nowMs) > limitMs) ?? null;
 }
 
-export const lossEnding = (term: number): { reason: EndReason; message: string } => ({
+export const coordinatorLossEnd = (term: number): { reason: EndReason; message: string } => ({
   reason: 'coordinator-lost',
   message: `the coordinator of term ${term} was lost`,
 });
@@ -63,7 +63,7 @@ export const lossEnding = (term: number): { reason: EndReason; message: string }
  * their nodes share the machine and stalled with it.
  */
 export function noteOwnStall({ chain, config, leader }: NodeState, stalledMs: number): void {
-  if (leader === null || config.isLedBySeed === true || !votesAlone(chain.committee, config.self) || chain.phase !== 'running') return;
+  if (leader === null || config.isLedBySeed === true || !isSoleVoter(chain.committee, config.self) || chain.phase !== 'running') return;
   if (chain.manifest?.onCoordinatorLoss === 'terminate' && stalledMs > config.timing.coordinatorTimeoutMs + RETURN_MS)
-    leader.abort ??= lossEnding(leader.term);
+    leader.abort ??= coordinatorLossEnd(leader.term);
 }

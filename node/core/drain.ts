@@ -2,17 +2,17 @@
 // window and appends `done`. A node that leaves in mid-run instead releases its claims and appends `bye`, so that
 // others take over immediately without waiting for failure detection.
 
-import { append, sayHello } from './append.ts';
+import { append, appendHello } from './append.ts';
 import { needsReplacement } from './committee.ts';
 import type { Effects } from './events.ts';
-import { goneNodes, resign } from './leader.ts';
+import { departedNodes, resign } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
 import type { NodeId } from './messages.ts';
 import { meetingsOf, stopShards } from './owned.ts';
-import { type NodeState, ordersOf } from './state.ts';
+import { type NodeState, operatorCommandsOf } from './state.ts';
 
-const isBusy = ({ owner, isBreaking }: NodeState): boolean =>
-  isBreaking ||
+const isBusy = ({ owner, hasActiveFault }: NodeState): boolean =>
+  hasActiveFault ||
   owner.leaving.size > 0 ||
   [...owner.owned.values()].some((shard) => shard.stage === 'running' || shard.stage === 'stopping');
 
@@ -23,7 +23,7 @@ export const LINGER_MS = 400;
 export function drain(state: NodeState, effects: Effects): void {
   const { owner, plan, chain } = state;
   const runId = chain.manifest?.runId ?? '';
-  const graceMs = ordersOf(state, runId).stop === 'now' ? 0 : (plan?.gracefulStopMs ?? 0);
+  const graceMs = operatorCommandsOf(state, runId).stop === 'now' ? 0 : (plan?.gracefulStopMs ?? 0);
   stopShards(
     state,
     effects,
@@ -55,25 +55,25 @@ export function undoDrain(state: NodeState, effects: Effects): void {
   owner.lastWindowAfter = 0;
   if (!owner.doneWritten) return;
   owner.doneWritten = false;
-  sayHello(state, effects);
+  appendHello(state, effects);
 }
 
 /**
  * Returns whether a coordinator that is staying holds this node's windows, and those that it keeps for departed nodes.
  * A coordinator that is also leaving would take them with it.
  */
-function isTaken(state: NodeState): boolean {
+function isHandedOver(state: NodeState): boolean {
   const { config, owner, coordinator, facts, chain, windows } = state;
   const isStaying = coordinator !== null && !facts.byes.has(coordinator.node) && !facts.leaving.has(coordinator.node);
   const isSuccessor = (node: NodeId | null | undefined): boolean => isStaying && node === coordinator.node;
-  const keepsMore = chain.phase !== 'sealed' && [...goneNodes(state)].some((node) => node !== config.self && windows.held.has(node));
+  const keepsMore = chain.phase !== 'sealed' && [...departedNodes(state)].some((node) => node !== config.self && windows.held.has(node));
   if (keepsMore && !isSuccessor(windows.handedOverTo)) return false;
   if (config.role === 'witness') return true;
   return isSuccessor(windows.confirmed?.by) && owner.doneWritten && (windows.confirmed?.upTo ?? 0) >= owner.windowLast;
 }
 
 /** Releases all claims and leaves, so that an instance that is being reclaimed hands over immediately instead of timing out. */
-export function leave(state: NodeState, effects: Effects): void {
+export function leaveSwarm(state: NodeState, effects: Effects): void {
   const { owner } = state;
   const reason = state.departure?.reason ?? 'this node is leaving';
   stopShards(
@@ -97,7 +97,7 @@ export function leave(state: NodeState, effects: Effects): void {
       message: state.departure === null ? 'told to leave' : `told to leave: ${state.departure.reason}`,
     };
   }
-  if (!isTaken(state) || needsReplacement(state) || state.facts.byes.has(state.config.self)) return;
+  if (!isHandedOver(state) || needsReplacement(state) || state.facts.byes.has(state.config.self)) return;
   append(state, effects, 'bye', { reason: 'told to leave' });
   state.exitAtMs = state.nowMs + LINGER_MS;
 }

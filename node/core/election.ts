@@ -4,15 +4,15 @@
 // coordinator's lease safe. Voters also reject a candidate whose chain of decisions is less up to date than theirs.
 
 import { append, sendEntries } from './append.ts';
-import { knowsSwarmTime } from './clock.ts';
-import { BOUNDS } from './config.ts';
+import { hasSwarmTime } from './clock.ts';
+import { CORE_LIMITS } from './config.ts';
 import type { Effects } from './events.ts';
 import { comparePositions } from './facts.ts';
-import { actsForMs, becomeLeader, isLeading } from './leader.ts';
+import { becomeLeader, isLeading, leaderLeaseMs } from './leader.ts';
 import { hasVotes } from './leadership.ts';
 import { entryAt, heldSeq } from './log.ts';
 import type { ChainPosition, Entry, Message, NodeId, VoteRequest } from './messages.ts';
-import { hasQuorum, votesAlone } from './quorum.ts';
+import { hasQuorum, isSoleVoter } from './quorum.ts';
 import type { ElectionState, NodeState } from './state.ts';
 
 /** Maximum factor by which the jitter grows after repeated split votes. */
@@ -25,20 +25,21 @@ export function createElection(nowMs: number, restored: boolean, leaseMs: number
     // A restarted node may have made a lease promise just before it crashed.
     promisedUntilMs: restored ? nowMs + leaseMs : nowMs,
     promisedTerm: 0,
-    heardTerm: 0,
-    heardHeartbeat: 0,
-    heardMs: Number.NEGATIVE_INFINITY,
+    heartbeatTerm: 0,
+    lastHeartbeat: 0,
+    lastHeartbeatMs: Number.NEGATIVE_INFINITY,
     campaignAtMs: nowMs,
     attempts: 0,
     campaign: null,
     termMax: 0,
     votedTerm: 0,
-    echoedHeartbeat: 0,
+    ackedHeartbeat: 0,
     dialed: { committee: null, againAtMs: nowMs },
   };
 }
 
-const termKnown = (state: NodeState): number => Math.max(state.election.termMax, state.coordinator?.term ?? 0, state.election.votedTerm);
+const highestKnownTerm = (state: NodeState): number =>
+  Math.max(state.election.termMax, state.coordinator?.term ?? 0, state.election.votedTerm);
 
 /** In-flight batches keep a voter briefly behind. A voter that is behind for this long is still replicating the run's history. */
 const COPYING_HISTORY_MS = 5000;
@@ -46,7 +47,7 @@ const COPYING_HISTORY_MS = 5000;
 /** Returns this node's position among the voters that could succeed the coordinator. */
 function successionRank({ chain, config, coordinator, facts, nowMs, windows }: NodeState): number {
   // A voter without the history could not evaluate the run, so it goes last.
-  let rank = nowMs - windows.behindSinceMs > COPYING_HISTORY_MS ? BOUNDS.votersMax : 0;
+  let rank = nowMs - windows.behindSinceMs > COPYING_HISTORY_MS ? CORE_LIMITS.votersMax : 0;
   for (const voter of chain.voters) {
     if (voter === config.self) break;
     if (voter !== coordinator?.node && !chain.down.has(voter) && !facts.leaving.has(voter)) rank += 1;
@@ -67,21 +68,21 @@ const campaignDueMs = (state: NodeState): number =>
   (state.election.attempts === 0 ? successionRank(state) * state.config.timing.electionStepMs : 0);
 
 /** Handles a heartbeat or a status acknowledgment. Returns false if its term is stale. */
-export function heardHeartbeat(state: NodeState, term: number, heartbeat: number): boolean {
+export function acceptHeartbeat(state: NodeState, term: number, heartbeat: number): boolean {
   const { election, config, nowMs } = state;
-  if (term < election.heardTerm || term < (state.coordinator?.term ?? 0)) return false;
+  if (term < election.heartbeatTerm || term < (state.coordinator?.term ?? 0)) return false;
   // This node has promised its lease to a candidate of a later term, so an earlier term's coordinator must not count it
   // too.
   if (term < election.promisedTerm && nowMs < election.promisedUntilMs) return false;
   // The other voters have already voted. Abandoning the campaign for a late heartbeat would leave the swarm without a
   // coordinator for another lease.
   if (election.campaign?.pre === false && term < election.campaign.term) return false;
-  if (term > election.heardTerm) [election.heardTerm, election.heardHeartbeat, election.echoedHeartbeat] = [term, 0, 0];
-  if (heartbeat < election.heardHeartbeat) return true;
-  election.heardMs = nowMs;
+  if (term > election.heartbeatTerm) [election.heartbeatTerm, election.lastHeartbeat, election.ackedHeartbeat] = [term, 0, 0];
+  if (heartbeat < election.lastHeartbeat) return true;
+  election.lastHeartbeatMs = nowMs;
   // The coordinator's lease runs from when it sent the heartbeat, so a duplicate does not need to extend the promise.
-  if (heartbeat === election.heardHeartbeat) return true;
-  election.heardHeartbeat = heartbeat;
+  if (heartbeat === election.lastHeartbeat) return true;
+  election.lastHeartbeat = heartbeat;
   election.promisedUntilMs = Math.max(election.promisedUntilMs, nowMs + config.timing.leaseMs);
   election.promisedTerm = term;
   election.campaign = null;
@@ -96,8 +97,8 @@ function requestVotes({ chain, config }: NodeState, effects: Effects, term: numb
 }
 
 function startCampaign(state: NodeState, effects: Effects, pre: boolean): void {
-  const term = termKnown(state) + 1;
-  if (term > BOUNDS.termMax) return;
+  const term = highestKnownTerm(state) + 1;
+  if (term > CORE_LIMITS.termMax) return;
   const before = state.election.campaign;
   // Pre-votes that were just granted for the same term remain valid.
   const isSame = pre && before?.pre === true && before.term === term;
@@ -109,7 +110,7 @@ function startCampaign(state: NodeState, effects: Effects, pre: boolean): void {
   }
   requestVotes(state, effects, term, pre);
   // A sole voter does not need to wait for responses.
-  if (pre && votesAlone(state.chain.committee, state.config.self)) startCampaign(state, effects, false);
+  if (pre && isSoleVoter(state.chain.committee, state.config.self)) startCampaign(state, effects, false);
 }
 
 /** Appends a vote. There is at most one per term even across restarts, because votedTerm is restored from the local log. */
@@ -123,7 +124,7 @@ const coversAccepted = ({ facts, config }: NodeState, position: ChainPosition): 
   comparePositions(position, facts.accepted.get(config.self) ?? position) >= 0;
 
 function wouldVote(state: NodeState, campaign: VoteRequest, candidate: NodeId): boolean {
-  if (campaign.term <= termKnown(state) || campaign.term > termKnown(state) + TERM_JUMP_MAX) return false;
+  if (campaign.term <= highestKnownTerm(state) || campaign.term > highestKnownTerm(state) + TERM_JUMP_MAX) return false;
   if (state.nowMs < state.election.promisedUntilMs || isLeading(state)) return false;
   if (!state.chain.voters.has(state.config.self) || !state.chain.voters.has(candidate)) return false;
   const position = { term: campaign.chainTerm, length: campaign.chainLength };
@@ -132,7 +133,7 @@ function wouldVote(state: NodeState, campaign: VoteRequest, candidate: NodeId): 
 
 export function onVoteRequest(state: NodeState, effects: Effects, from: NodeId, campaign: VoteRequest): void {
   if (from === state.config.self) return;
-  const termMax = termKnown(state);
+  const termMax = highestKnownTerm(state);
   const granted = wouldVote(state, campaign, from);
   if (!campaign.pre && granted) {
     const entry = vote(state, effects, campaign.term, from);
@@ -174,7 +175,7 @@ export function onVoteResponse(
   }
   campaign.granted.add(from);
   if (!campaign.pre || !hasQuorum(state.chain.committee, (voter) => campaign.granted.has(voter))) return;
-  if (campaign.term > termKnown(state)) return startCampaign(state, effects, false);
+  if (campaign.term > highestKnownTerm(state)) return startCampaign(state, effects, false);
   // The pre-votes are for a term that now has another candidate. Campaigning for the next term immediately would
   // disrupt that election.
   state.election.campaign = null;
@@ -190,7 +191,7 @@ function maybeWin(state: NodeState, effects: Effects): void {
   state.election.campaign = null;
   if (state.chain.term >= campaign.term) return;
   // The lease expired before the last vote arrived, so campaign again.
-  if (!votesAlone(state.chain.committee, state.config.self) && state.nowMs >= campaign.sentMs + actsForMs(state))
+  if (!isSoleVoter(state.chain.committee, state.config.self) && state.nowMs >= campaign.sentMs + leaderLeaseMs(state))
     return resetElectionTimer(state, 0);
   const proof: Entry[] = [];
   for (const [voter, { candidate, seq }] of state.facts.votes.get(campaign.term) ?? []) {
@@ -206,18 +207,18 @@ function maybeWin(state: NodeState, effects: Effects): void {
  * Returns whether this node may campaign. It may not if it is leaving, cannot load the plan, or restarted without swarm
  * time (which would shift T0).
  */
-function mayStand(state: NodeState): boolean {
+function mayCampaign(state: NodeState): boolean {
   const { chain } = state;
   if (!chain.voters.has(state.config.self) || chain.phase === 'sealed' || state.leave !== 'no') return false;
   if (!state.chainComplete || !coversAccepted(state, chain)) return false;
   if (chain.phase === 'running' && state.planFailed !== null) return false;
-  return chain.t0SwarmMs === null || knowsSwarmTime(state.clock);
+  return chain.t0SwarmMs === null || hasSwarmTime(state.clock);
 }
 
 /** Periodic election work. Returns the time of the next wakeup. */
 export function electionTick(state: NodeState, effects: Effects): number {
   maybeWin(state, effects);
-  if (isLeading(state) || !mayStand(state)) return Number.POSITIVE_INFINITY;
+  if (isLeading(state) || !mayCampaign(state)) return Number.POSITIVE_INFINITY;
   if (state.nowMs >= campaignDueMs(state)) {
     state.election.attempts += 1;
     resetElectionTimer(state, state.config.timing.electionJitterMs);

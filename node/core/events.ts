@@ -4,8 +4,8 @@
 
 import type { ExitName } from '../base/errors.ts';
 import type { NumberSet } from '../base/number-set.ts';
-import type { MeetingFacts, Plan, ScaleOrder } from '../plan/plan-types.ts';
-import type { Claim, EndReason, Entry, Gossip, Manifest, Message, NodeId, Phase, SignedOrder, WindowFrame } from './messages.ts';
+import type { MeetingFacts, Plan, ScaleCommand } from '../plan/plan-types.ts';
+import type { Claim, EndReason, Entry, Gossip, Manifest, Message, NodeId, Phase, SignedCommand, WindowFrame } from './messages.ts';
 
 /** Summary of the windows in this node's replica (delivery/replica.ts). The windows themselves never pass through the core. */
 export interface HeldWindows {
@@ -49,13 +49,13 @@ export type NodeEvent =
   /** Coordinator `by` has acknowledged this node's windows up to `upTo`. */
   | { readonly type: 'windows-confirmed'; readonly nowMs: number; readonly by: NodeId; readonly upTo: number }
   /** An operator command, from the local control socket or forwarded by a peer. */
-  | { readonly type: 'order'; readonly nowMs: number; readonly order: SignedOrder }
+  | { readonly type: 'order'; readonly nowMs: number; readonly order: SignedCommand }
   /** A fault report from this node, to be appended to the log. */
   | { readonly type: 'word'; readonly nowMs: number; readonly word: unknown }
   /** A precondition that delays the start of load, in addition to claims and meetings. Null clears it. */
   | { readonly type: 'hold'; readonly nowMs: number; readonly why: string | null }
   /** Whether this node has injected a fault that is not yet healed. */
-  | { readonly type: 'breaking'; readonly nowMs: number; readonly isBreaking: boolean }
+  | { readonly type: 'breaking'; readonly nowMs: number; readonly hasActiveFault: boolean }
   /** Coordinator only: the merged statistics crossed a threshold with abortOnFail, or the scenario requested an abort. */
   | { readonly type: 'abort-wanted'; readonly nowMs: number; readonly reason: EndReason; readonly message: string }
   /** Coordinator only: response to 'judge'. */
@@ -64,7 +64,7 @@ export type NodeEvent =
   | { readonly type: 'storage-failed'; readonly nowMs: number; readonly message: string }
   | { readonly type: 'clock-jumped'; readonly nowMs: number; readonly byMs: number };
 
-export type Start =
+export type StartEffect =
   /** Find the bundle locally or fetch it from these peers, and verify both hashes. Responds with 'plan-loaded' or 'plan-failed'. */
   | { readonly what: 'load-plan'; readonly manifest: Manifest; readonly from: readonly NodeId[] }
   /** Start workers for these claims. Responds with 'prepared'. */
@@ -82,7 +82,7 @@ export type Start =
   /** Allow load until this local time, after which the workers stop automatically. Every acknowledged status report renews it. */
   | { readonly what: 'grant'; readonly untilMs: number }
   /** A scale command took effect. Apply it to every running claim. */
-  | { readonly what: 'scale'; readonly scale: ScaleOrder }
+  | { readonly what: 'scale'; readonly scale: ScaleCommand }
   /** The load has ended, so close the open window now instead of at the end of its second. Responds with 'window-closed'. */
   | { readonly what: 'close-window' }
   | { readonly what: 'teardown'; readonly claim: Claim; readonly meetings: readonly number[] }
@@ -111,12 +111,12 @@ export interface MissingWindows {
   readonly to: number | null;
 }
 
-export type Stop =
+export type StopEffect =
   /** Stop these claims' endpoints: gracefully for `graceMs`, then forcibly. Responds with 'load-stopped'. */
   { readonly what: 'load'; readonly claims: readonly Claim[]; readonly graceMs: number; readonly reason: string };
 
 /** Events for the operator, shown in the live view, the log and the report's timeline. */
-export type Report =
+export type NodeReportEvent =
   | { readonly event: 'became-coordinator'; readonly term: number }
   | { readonly event: 'lost-coordination'; readonly term: number; readonly reason: string }
   | { readonly event: 'coordinator'; readonly node: NodeId; readonly term: number }
@@ -169,11 +169,11 @@ export interface Effects {
   dial: { peer: NodeId; addresses: readonly string[]; connect: boolean; isRelay?: boolean }[];
   send: { to: NodeId; message: Message }[];
   /** Step 4: start work. */
-  start: Start[];
+  start: StartEffect[];
   /** Step 5: stop work. */
-  stop: Stop[];
+  stop: StopEffect[];
   /** Step 6: report events. */
-  report: Report[];
+  report: NodeReportEvent[];
   /** Step 7: the node is finished. The runtime flushes, closes and exits with this status. */
   exit: { exit: ExitName; message: string } | null;
 }
@@ -194,7 +194,7 @@ export const noEffects = (): Effects => ({
  * The persisted state that a restarted node passes to createNode: verified entries of all authors, in any order, and
  * the extent of its spool.
  */
-export interface Restored {
+export interface RestoredState {
   readonly entries: readonly Entry[];
   /** Highest window number in the node's spool. */
   readonly windowLast: number;

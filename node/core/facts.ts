@@ -9,15 +9,15 @@ import {
   type Entry,
   type EntryBodies,
   type EntryOf,
-  isWordEntry,
+  isFaultReportEntry,
   type NodeId,
-  type SignedOrder,
+  type SignedCommand,
 } from './messages.ts';
 
 /** Entries that record a coordinator's decisions. Only those on the effective chain count. */
 export type DecisionEntry = EntryOf<'roster'> | EntryOf<'down'> | EntryOf<'committee'> | EntryOf<'phase'>;
 
-export interface Facts {
+export interface LogFacts {
   readonly hellos: Map<NodeId, EntryOf<'hello'>>;
   /** Each voter's first vote, by term and voter. */
   readonly votes: Map<number, Map<NodeId, { candidate: NodeId; seq: number }>>;
@@ -42,9 +42,9 @@ export interface Facts {
   readonly ready: Map<NodeId, Map<string, EntryBodies['ready']['problem']>>;
   readonly done: Map<NodeId, EntryBodies['done']>;
   /** Commands with a valid operator signature, in (lamport, author, seq) order. */
-  readonly orders: { entry: EntryOf<'manifest' | 'stop' | 'scale' | 'fault'>; signed: SignedOrder }[];
+  readonly commands: { entry: EntryOf<'manifest' | 'stop' | 'scale' | 'fault'>; signed: SignedCommand }[];
   /** Fault reports from nodes, in any order. The fault scheduler determines which authors count. */
-  readonly words: EntryOf<'fault'>[];
+  readonly faultReports: EntryOf<'fault'>[];
   /** Nodes that released their claims in order to leave. */
   readonly leaving: Set<NodeId>;
   readonly byes: Set<NodeId>;
@@ -55,7 +55,7 @@ export interface Facts {
   ignored: number;
 }
 
-export const createFacts = (): Facts => ({
+export const createLogFacts = (): LogFacts => ({
   hellos: new Map(),
   votes: new Map(),
   leads: new Map(),
@@ -69,8 +69,8 @@ export const createFacts = (): Facts => ({
   meetings: [],
   ready: new Map(),
   done: new Map(),
-  orders: [],
-  words: [],
+  commands: [],
+  faultReports: [],
   leaving: new Set(),
   byes: new Set(),
   version: 0,
@@ -91,12 +91,12 @@ export function compareEntries(a: Entry, b: Entry): number {
   return a.seq - b.seq;
 }
 
-function noteChainChange(facts: Facts): void {
+function noteChainChange(facts: LogFacts): void {
   facts.version += 1;
   facts.chainVersion += 1;
 }
 
-function absorbVote(facts: Facts, entry: EntryOf<'vote'>): void {
+function applyVote(facts: LogFacts, entry: EntryOf<'vote'>): void {
   const votes = facts.votes.get(entry.body.term) ?? new Map<NodeId, { candidate: NodeId; seq: number }>();
   facts.votes.set(entry.body.term, votes);
   const known = votes.get(entry.author);
@@ -104,7 +104,7 @@ function absorbVote(facts: Facts, entry: EntryOf<'vote'>): void {
   noteChainChange(facts);
 }
 
-function absorbLead(facts: Facts, entry: EntryOf<'lead'>): void {
+function applyLead(facts: LogFacts, entry: EntryOf<'lead'>): void {
   const leads = facts.leads.get(entry.body.term) ?? [];
   leads.push(entry);
   leads.sort(compareEntries);
@@ -112,7 +112,7 @@ function absorbLead(facts: Facts, entry: EntryOf<'lead'>): void {
   noteChainChange(facts);
 }
 
-function absorbDecision(facts: Facts, entry: DecisionEntry): void {
+function applyDecision(facts: LogFacts, entry: DecisionEntry): void {
   facts.decisions.set(refKey(refOf(entry)), entry);
   const key = `${entry.body.term}/${entry.author}`;
   const last = facts.decisionLast.get(key);
@@ -120,7 +120,7 @@ function absorbDecision(facts: Facts, entry: DecisionEntry): void {
   noteChainChange(facts);
 }
 
-function absorbAccept(facts: Facts, entry: EntryOf<'accept'>): void {
+function applyAccept(facts: LogFacts, entry: EntryOf<'accept'>): void {
   const { author, body } = entry;
   if (comparePositions(body, facts.accepted.get(author) ?? body) >= 0) facts.accepted.set(author, body);
   const key = refKey(body.decision);
@@ -128,22 +128,22 @@ function absorbAccept(facts: Facts, entry: EntryOf<'accept'>): void {
   noteChainChange(facts);
 }
 
-function absorbOrder(
-  facts: Facts,
+function applyCommand(
+  facts: LogFacts,
   entry: EntryOf<'manifest' | 'stop' | 'scale' | 'fault'>,
-  isOrder: (order: SignedOrder) => boolean,
+  verifyCommand: (order: SignedCommand) => boolean,
 ): void {
-  if (entry.body.order.order !== entry.kind || !isOrder(entry.body)) {
+  if (entry.body.order.order !== entry.kind || !verifyCommand(entry.body)) {
     facts.ignored += 1;
     return;
   }
-  facts.orders.push({ entry, signed: entry.body });
-  facts.orders.sort((a, b) => compareEntries(a.entry, b.entry));
+  facts.commands.push({ entry, signed: entry.body });
+  facts.commands.sort((a, b) => compareEntries(a.entry, b.entry));
   noteChainChange(facts);
 }
 
 /** Applies one accepted entry. Each author's entries arrive in sequence, but authors interleave arbitrarily. */
-export function absorb(facts: Facts, entry: Entry, isOrder: (order: SignedOrder) => boolean): void {
+export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (order: SignedCommand) => boolean): void {
   switch (entry.kind) {
     case 'hello':
       facts.hellos.set(entry.author, entry);
@@ -157,16 +157,16 @@ export function absorb(facts: Facts, entry: Entry, isOrder: (order: SignedOrder)
       facts.version += 1;
       return;
     case 'vote':
-      return absorbVote(facts, entry);
+      return applyVote(facts, entry);
     case 'lead':
-      return absorbLead(facts, entry);
+      return applyLead(facts, entry);
     case 'roster':
     case 'down':
     case 'committee':
     case 'phase':
-      return absorbDecision(facts, entry);
+      return applyDecision(facts, entry);
     case 'accept':
-      return absorbAccept(facts, entry);
+      return applyAccept(facts, entry);
     case 'returned':
       facts.returned.set(entry.author, Math.max(entry.body.term, facts.returned.get(entry.author) ?? 0));
       return;
@@ -199,8 +199,8 @@ export function absorb(facts: Facts, entry: Entry, isOrder: (order: SignedOrder)
       facts.byes.add(entry.author);
       return;
     case 'fault':
-      return isWordEntry(entry) ? void facts.words.push(entry) : absorbOrder(facts, entry, isOrder);
+      return isFaultReportEntry(entry) ? void facts.faultReports.push(entry) : applyCommand(facts, entry, verifyCommand);
     default:
-      return absorbOrder(facts, entry, isOrder);
+      return applyCommand(facts, entry, verifyCommand);
   }
 }

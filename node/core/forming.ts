@@ -34,8 +34,8 @@ export function formingObstacle(state: NodeState, leader: LeaderState, members: 
   if (count < expectNodes) {
     if (plan === null || (nowMs - joined.sinceMs < JOIN_PAUSE_MS && !isLastChance)) return shortfall;
     joined.unplaceable ??= assign(plan, members).unplaceable;
-    const [misfit] = joined.unplaceable;
-    if (misfit !== undefined) return `${shortfall}, and the load does not fit on them: ${misfit.reason}`;
+    const [unplaced] = joined.unplaceable;
+    if (unplaced !== undefined) return `${shortfall}, and the load does not fit on them: ${unplaced.reason}`;
   }
   // Only a responsive node can become a voter. Without this wait, a load node would take a seed's seat and keep it.
   const isReady = ({ node, voter }: RosterMember): boolean => !voter || state.chain.voters.has(node) || isResponsive(state, leader, node);

@@ -8,7 +8,7 @@ import { isObserver } from './config.ts';
 import { lostTerm } from './coordinator-loss.ts';
 import { LINGER_MS } from './drain.ts';
 import type { Effects } from './events.ts';
-import { hearsCoordinator } from './leader.ts';
+import { hasCoordinatorContact } from './leader.ts';
 import { EXIT_OF_REASON } from './lifecycle.ts';
 import { firstManifest, type LeaderState, type NodeState } from './state.ts';
 
@@ -24,7 +24,7 @@ function hardLimitMs(state: NodeState): number {
  * Extends deadlines after this process was suspended (laptop sleep, live migration), so that the pause does not count
  * as the silence of its peers.
  */
-export function forgive(state: NodeState, sleptMs: number): void {
+export function discountSuspension(state: NodeState, sleptMs: number): void {
   state.orphanSinceMs += sleptMs;
   state.drainingSinceMs += sleptMs;
   for (const [term, atMs] of state.supersededMs) state.supersededMs.set(term, atMs + sleptMs);
@@ -37,19 +37,19 @@ const MISSED_SINCE_MS = 60_000;
 export const WITNESS_WAIT_MS = 24_000;
 
 /** Returns whether a disconnected witness may return for the verdict, which it can get only from a node that is still running. */
-function missesWitness({ chain, config, facts, nowMs }: NodeState, leader: LeaderState): boolean {
+function awaitsWitness({ chain, config, facts, nowMs }: NodeState, leader: LeaderState): boolean {
   for (const { node, role } of chain.roster.values()) {
     if (role !== 'witness' || node === config.self || facts.byes.has(node) || facts.leaving.has(node)) continue;
-    if ((leader.echoedMs.get(node) ?? leader.sinceMs) > nowMs - MISSED_SINCE_MS) return true;
+    if ((leader.ackedMs.get(node) ?? leader.sinceMs) > nowMs - MISSED_SINCE_MS) return true;
   }
   return false;
 }
 
 /** The operator's computer may have been asleep for the whole run. It appends `bye` as soon as it receives the verdict. */
-const missesObserver = ({ config, facts }: NodeState): boolean =>
+const awaitsObserver = ({ config, facts }: NodeState): boolean =>
   facts.hellos.get(config.founder)?.body.voter === false && !facts.byes.has(config.founder) && !facts.leaving.has(config.founder);
 
-function leaveWith(state: NodeState, exit: ExitName, message: string, atMs: number): void {
+function scheduleExit(state: NodeState, exit: ExitName, message: string, atMs: number): void {
   if (state.exitAs !== null && state.exitAtMs <= atMs) return;
   state.exitAs = { exit, message };
   state.exitAtMs = atMs;
@@ -69,21 +69,21 @@ function sealed(state: NodeState, effects: Effects): void {
   if (!facts.byes.has(config.self)) {
     append(state, effects, 'bye', { reason: 'sealed' });
   }
-  if (leader === null || coordinator?.node !== config.self) return leaveWith(state, exit, chain.endMessage, nowMs + lingerMs);
+  if (leader === null || coordinator?.node !== config.self) return scheduleExit(state, exit, chain.endMessage, nowMs + lingerMs);
   leader.sealedMs = Math.min(leader.sealedMs, nowMs);
   // The coordinator exits last. It waits for a `bye` from every responsive node.
-  const waiting = [...leader.echoedMs].some(([node, echoedMs]) => !facts.byes.has(node) && echoedMs >= nowMs - config.timing.leaseMs);
+  const waiting = [...leader.ackedMs].some(([node, echoedMs]) => !facts.byes.has(node) && echoedMs >= nowMs - config.timing.leaseMs);
   const sealedForMs = nowMs - leader.sealedMs;
   const isLate = sealedForMs > config.timing.graceMs / 2;
-  if (sealedForMs <= WITNESS_WAIT_MS && missesWitness(state, leader)) return;
-  if (sealedForMs <= config.timing.observerWaitMs && chain.t0SwarmMs !== null && missesObserver(state)) return;
-  if (!waiting || isLate) leaveWith(state, exit, chain.endMessage, nowMs + lingerMs);
+  if (sealedForMs <= WITNESS_WAIT_MS && awaitsWitness(state, leader)) return;
+  if (sealedForMs <= config.timing.observerWaitMs && chain.t0SwarmMs !== null && awaitsObserver(state)) return;
+  if (!waiting || isLate) scheduleExit(state, exit, chain.endMessage, nowMs + lingerMs);
 }
 
 function localLimits(state: NodeState): void {
   const { chain, config, nowMs } = state;
   const { graceMs, formMsMax } = config.timing;
-  if (hearsCoordinator(state)) state.orphanSinceMs = nowMs;
+  if (hasCoordinatorContact(state)) state.orphanSinceMs = nowMs;
   const wallMs = chain.manifest?.wallMsMax ?? Number.POSITIVE_INFINITY;
   const overtimeMs = nowMs - state.manifestSeenMs - wallMs - hardLimitMs(state);
   // An observer costs nothing, and the run continues while it is disconnected. It waits for as long as a report may be
@@ -92,34 +92,44 @@ function localLimits(state: NodeState): void {
     // Without a roster, it cannot distinguish a swarm that never formed from a run whose start it missed.
     const manifest = chain.manifest ?? firstManifest(state)?.manifest;
     const endMs = manifest === undefined ? state.bootedMs + formMsMax : state.manifestSeenMs + manifest.wallMsMax + hardLimitMs(state);
-    if (nowMs - endMs > config.timing.observerWaitMs) leaveWith(state, 'budgetReached', WALL_LIMIT_MESSAGE, nowMs);
+    if (nowMs - endMs > config.timing.observerWaitMs) scheduleExit(state, 'budgetReached', WALL_LIMIT_MESSAGE, nowMs);
     return;
   }
   const orphanMs = nowMs - state.orphanSinceMs;
   if (chain.phase === 'forming') {
     // The coordinator times out on its own clock, which may have started up to formMsMax later.
     if (nowMs - state.bootedMs > formMsMax * (orphanMs > graceMs ? 1 : 2) + graceMs) {
-      leaveWith(state, 'capacityNeverReached', `the swarm never formed${orphanMs > graceMs ? ': no coordinator was reached' : ''}`, nowMs);
+      scheduleExit(
+        state,
+        'capacityNeverReached',
+        `the swarm never formed${orphanMs > graceMs ? ': no coordinator was reached' : ''}`,
+        nowMs,
+      );
     }
     return;
   }
-  if (orphanMs > (config.aloneMsMax ?? graceMs)) {
+  if (orphanMs > (config.isolatedMsMax ?? graceMs)) {
     const exit = chain.endReason === null ? 'quorumLost' : EXIT_OF_REASON[chain.endReason];
-    leaveWith(state, exit === 'pass' ? 'quorumLost' : exit, `no coordinator with a majority for ${Math.round(orphanMs / 1000)} s`, nowMs);
+    scheduleExit(
+      state,
+      exit === 'pass' ? 'quorumLost' : exit,
+      `no coordinator with a majority for ${Math.round(orphanMs / 1000)} s`,
+      nowMs,
+    );
   }
-  if (overtimeMs > 0) leaveWith(state, 'budgetReached', WALL_LIMIT_MESSAGE, nowMs);
+  if (overtimeMs > 0) scheduleExit(state, 'budgetReached', WALL_LIMIT_MESSAGE, nowMs);
   // A scout does not have the plan, so it does not know how long a drain may take.
   if (config.role === 'scout') return;
   if (lostTerm(state, hardLimitMs(state)) !== null)
-    leaveWith(state, 'quorumLost', 'the coordinator was lost, and no successor finalized the run', nowMs);
+    scheduleExit(state, 'quorumLost', 'the coordinator was lost, and no successor finalized the run', nowMs);
   if (chain.phase === 'draining' && nowMs - state.drainingSinceMs > hardLimitMs(state)) {
     const exit = EXIT_OF_REASON[chain.endReason ?? 'quorum-lost'];
-    leaveWith(state, exit === 'pass' ? 'quorumLost' : exit, 'the load ended, but no coordinator finalized the run', nowMs);
+    scheduleExit(state, exit === 'pass' ? 'quorumLost' : exit, 'the load ended, but no coordinator finalized the run', nowMs);
   }
 }
 
 /** Evaluates all local exit conditions. Returns the time of the next wakeup. */
-export function guardTick(state: NodeState, effects: Effects): number {
+export function exitConditionsTick(state: NodeState, effects: Effects): number {
   // Reset the timer if the drain was decided by a deposed coordinator and is void.
   state.drainingSinceMs = state.chain.phase === 'draining' ? Math.min(state.drainingSinceMs, state.nowMs) : Number.POSITIVE_INFINITY;
   if (state.chain.phase === 'sealed') sealed(state, effects);

@@ -5,10 +5,10 @@
 // are in lifecycle.ts.
 
 import { append } from './append.ts';
-import { lead } from './clock.ts';
+import { becomeTimeSource } from './clock.ts';
 import { isLargeSwarm } from './config.ts';
 import type { Effects } from './events.ts';
-import { type EntryBodies, GAVE_BACK, type Heartbeat, type Message, type NodeId } from './messages.ts';
+import { type EntryBodies, type Heartbeat, type Message, type NodeId, RELEASED_SHARDS } from './messages.ts';
 import { quorumValue } from './quorum.ts';
 import { type LeaderState, type NodeState, swarmNow } from './state.ts';
 
@@ -16,7 +16,7 @@ import { type LeaderState, type NodeState, swarmNow } from './state.ts';
 const LEASE_SAFETY = 0.97;
 
 /** Returns how long the coordinator may act after sending a message that a voter acknowledged. */
-export const actsForMs = ({ config }: NodeState): number => config.timing.leaseMs * LEASE_SAFETY;
+export const leaderLeaseMs = ({ config }: NodeState): number => config.timing.leaseMs * LEASE_SAFETY;
 
 /** Number of heartbeat send times kept for matching acknowledgments. At one per second, this outlasts any lease. */
 const HEARTBEATS_KEPT = 64;
@@ -38,9 +38,9 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
   const { nowMs, config } = state;
   const { ownerLeaseMs, stopMs, downMarginMs } = config.timing;
   const settledAtMs = Math.max(nowMs, unknownLeasesUntilMs(state, term) + ownerLeaseMs + stopMs + downMarginMs);
-  const echoedMs = new Map<NodeId, number>();
+  const ackedMs = new Map<NodeId, number>();
   // Votes are promises made after the vote request was sent, so they count as the first acknowledgments.
-  for (const [voter, vote] of state.facts.votes.get(term) ?? []) if (vote.candidate === config.self) echoedMs.set(voter, campaignSentMs);
+  for (const [voter, vote] of state.facts.votes.get(term) ?? []) if (vote.candidate === config.self) ackedMs.set(voter, campaignSentMs);
   state.leader = {
     term,
     sinceMs: nowMs,
@@ -49,9 +49,9 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
     heartbeat: 0,
     nextHeartbeatMs: nowMs,
     heartbeatSentMs: new Map(),
-    echoedMs,
+    ackedMs,
     grantedMs: new Map(),
-    goneCount: 0,
+    departedCount: 0,
     lostMs: nowMs,
     doneCount: 0,
     doneMs: nowMs,
@@ -64,22 +64,22 @@ export function becomeLeader(state: NodeState, effects: Effects, term: number, c
     nextReviewMs: nowMs,
     resigned: false,
     abort: null,
-    judge: 'no',
-    judged: null,
+    evaluation: 'no',
+    verdict: null,
     joined: { count: 0, sinceMs: nowMs, unplaceable: null },
     claimingSinceMs: Number.POSITIVE_INFINITY,
     probe: null,
     sealedMs: Number.POSITIVE_INFINITY,
   };
-  lead(state.clock, term);
+  becomeTimeSource(state.clock, term);
   effects.report.push({ event: 'became-coordinator', term });
 }
 
 /** Returns when this coordinator's lease expires: the oldest acknowledgment of the majority plus the lease. */
 export function actingUntilMs(state: NodeState, leader: LeaderState): number {
   const echoedMs = (voter: NodeId): number =>
-    voter === state.config.self ? Number.POSITIVE_INFINITY : (leader.echoedMs.get(voter) ?? Number.NEGATIVE_INFINITY);
-  return quorumValue(state.chain.committee, echoedMs) + actsForMs(state);
+    voter === state.config.self ? Number.POSITIVE_INFINITY : (leader.ackedMs.get(voter) ?? Number.NEGATIVE_INFINITY);
+  return quorumValue(state.chain.committee, echoedMs) + leaderLeaseMs(state);
 }
 
 /** Returns whether this node was elected and has not resigned. See isActingLeader for whether it may make decisions. */
@@ -97,8 +97,8 @@ export function isActingLeader(state: NodeState): boolean {
   return state.nowMs < leader.actsUntilMs;
 }
 
-export const hearsCoordinator = (state: NodeState): boolean =>
-  isActingLeader(state) || state.nowMs - state.election.heardMs < state.config.timing.leaseMs;
+export const hasCoordinatorContact = (state: NodeState): boolean =>
+  isActingLeader(state) || state.nowMs - state.election.lastHeartbeatMs < state.config.timing.leaseMs;
 
 /** Steps down. Heartbeats stop, and the voters elect a successor once their promised lease expires. */
 export function resign(state: NodeState, effects: Effects, leader: LeaderState, reason: string): void {
@@ -119,11 +119,11 @@ export function sendHeartbeat(state: NodeState, effects: Effects, leader: Leader
 }
 
 /** An older acknowledgment means that the node is not receiving heartbeats, even if its reports arrive. */
-const isRecentEcho = ({ config: { timing }, nowMs }: NodeState, echoedMs: number): boolean =>
+const isRecentAck = ({ config: { timing }, nowMs }: NodeState, echoedMs: number): boolean =>
   nowMs - echoedMs <= timing.leaseMs + timing.statusReportMs - timing.heartbeatMs;
 
 export const isResponsive = (state: NodeState, leader: LeaderState, node: NodeId): boolean =>
-  isRecentEcho(state, leader.echoedMs.get(node) ?? Number.NEGATIVE_INFINITY) && exitedMs(state, leader, node) === null;
+  isRecentAck(state, leader.ackedMs.get(node) ?? Number.NEGATIVE_INFINITY) && exitedMs(state, leader, node) === null;
 
 export function noteExit({ facts, leader, nowMs }: NodeState, node: NodeId): void {
   const hello = facts.hellos.get(node);
@@ -137,14 +137,14 @@ function exitedMs({ facts }: NodeState, leader: LeaderState, node: NodeId): numb
 }
 
 /** Returns whether the sender of a status report may run load for another lease. */
-function grants(state: NodeState, leader: LeaderState, from: NodeId, echoedMs: number): boolean {
+function mayGrantLease(state: NodeState, leader: LeaderState, from: NodeId, echoedMs: number): boolean {
   if (!state.chain.roster.has(from) || state.chain.down.has(from) || exitedMs(state, leader, from) !== null) return false;
   // A node that receives no heartbeats gets no lease, so that an asymmetric partition also ends in `down`.
-  return isRecentEcho(state, echoedMs) && leader.term === state.coordinator?.term;
+  return isRecentAck(state, echoedMs) && leader.term === state.coordinator?.term;
 }
 
 /** Returns the nodes whose windows can no longer be requested: those declared down, and those that left before the end. */
-export function goneNodes({ chain, facts }: NodeState): ReadonlySet<NodeId> {
+export function departedNodes({ chain, facts }: NodeState): ReadonlySet<NodeId> {
   if (facts.byes.size === 0 || chain.phase === 'sealed') return chain.down;
   return new Set([...chain.down, ...facts.byes]);
 }
@@ -158,9 +158,9 @@ export function onStatusReport(
   const { leader } = state;
   if (leader === null || statusReport.term !== leader.term || leader.resigned || !state.facts.hellos.has(from)) return;
   const echoed = leader.heartbeatSentMs.get(statusReport.heartbeat) ?? Number.NEGATIVE_INFINITY;
-  if (echoed > (leader.echoedMs.get(from) ?? Number.NEGATIVE_INFINITY)) leader.echoedMs.set(from, echoed);
+  if (echoed > (leader.ackedMs.get(from) ?? Number.NEGATIVE_INFINITY)) leader.ackedMs.set(from, echoed);
   if (!isActingLeader(state)) return;
-  const granted = grants(state, leader, from, echoed);
+  const granted = mayGrantLease(state, leader, from, echoed);
   if (granted) leader.grantedMs.set(from, state.nowMs);
   effects.send.push({
     to: from,
@@ -199,16 +199,16 @@ export function declareDown(state: NodeState, effects: Effects, leader: LeaderSt
   if (state.nowMs < leader.settledAtMs || state.chain.phase === 'sealed') return;
   // The leases of a lost region expire within one reporting interval. Waiting for that interval combines them into one
   // decision.
-  const patienceMs = isLargeSwarm(state.config) ? state.config.timing.statusReportMs : 0;
+  const batchingMs = isLargeSwarm(state.config) ? state.config.timing.statusReportMs : 0;
   const nodes: EntryBodies['down']['nodes'][number][] = [];
   let isDue = false;
   for (const node of state.chain.roster.keys()) {
     if (node === state.config.self || state.chain.down.has(node)) continue;
     const overdue = hasLeft(state, node) ? Number.POSITIVE_INFINITY : overdueMs(state, leader, node);
     if (overdue < 0) continue;
-    isDue ||= overdue >= patienceMs;
+    isDue ||= overdue >= batchingMs;
     const sinceMs = Math.max(0, Math.round(state.nowMs - (leader.grantedMs.get(node) ?? leader.sinceMs)));
-    nodes.push({ node, silentMs: state.facts.leaving.has(node) ? GAVE_BACK : sinceMs });
+    nodes.push({ node, silentMs: state.facts.leaving.has(node) ? RELEASED_SHARDS : sinceMs });
   }
   if (isDue) append(state, effects, 'down', { term: leader.term, previous: state.chain.tip, nodes });
 }

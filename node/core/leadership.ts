@@ -3,7 +3,7 @@
 // Every term therefore traces back to the founder, no former coordinator can elect itself, and the result depends only
 // on the set of entries (P2, P7).
 
-import { type DecisionEntry, type Facts, refKey, refOf } from './facts.ts';
+import { type DecisionEntry, type LogFacts, refKey, refOf } from './facts.ts';
 import type { Committee, DecisionRef, NodeId } from './messages.ts';
 import { firstCommittee, hasQuorum, isJoint, membersOf } from './quorum.ts';
 
@@ -13,19 +13,19 @@ export interface Coordinator {
   readonly base: DecisionRef | null;
 }
 
-interface InForce {
+interface CommitteeInForce {
   readonly committee: Committee;
   /** The decision that established it, or null for the founder alone. */
   readonly decision: DecisionRef | null;
 }
 
-export function hasVotes(facts: Facts, committee: Committee, term: number, candidate: NodeId): boolean {
+export function hasVotes(facts: LogFacts, committee: Committee, term: number, candidate: NodeId): boolean {
   const votes = facts.votes.get(term);
   return membersOf(committee).has(candidate) && hasQuorum(committee, (voter) => votes?.get(voter)?.candidate === candidate);
 }
 
 /** Returns whether majorities of both the old and the new voters have accepted the joint committee of that decision. */
-export function isAccepted(facts: Facts, joint: Committee, decision: DecisionRef | null): boolean {
+export function isAccepted(facts: LogFacts, joint: Committee, decision: DecisionRef | null): boolean {
   const acceptances = decision === null ? undefined : facts.acceptances.get(refKey(decision));
   return hasQuorum(joint, (voter) => acceptances?.has(voter) === true);
 }
@@ -33,7 +33,7 @@ export function isAccepted(facts: Facts, joint: Committee, decision: DecisionRef
 const isSameList = (a: readonly NodeId[], b: readonly NodeId[]): boolean => a.length === b.length && a.every((node, at) => node === b[at]);
 
 /** A committee may become joint; a joint one may be decided again in a later term, or completed once it is accepted. */
-function mayFollow(facts: Facts, { committee, decision }: InForce, next: Committee): boolean {
+function mayFollow(facts: LogFacts, { committee, decision }: CommitteeInForce, next: Committee): boolean {
   if (!isJoint(committee)) return isSameList(next.outgoing, committee.voters);
   if (!isSameList(next.voters, committee.voters)) return false;
   return isJoint(next) ? isSameList(next.outgoing, committee.outgoing) : isAccepted(facts, committee, decision);
@@ -44,11 +44,11 @@ function mayFollow(facts: Facts, { committee, decision }: InForce, next: Committ
  * many leads cost one traversal.
  */
 function committeeAt(
-  facts: Facts,
+  facts: LogFacts,
   elected: ReadonlyMap<number, Coordinator>,
-  known: Map<string, InForce | null>,
+  known: Map<string, CommitteeInForce | null>,
   base: DecisionRef | null,
-): InForce | null {
+): CommitteeInForce | null {
   const keyOf = (ref: DecisionRef | null): string => (ref === null ? '' : refKey(ref));
   const path: DecisionEntry[] = [];
   let key = keyOf(base);
@@ -70,9 +70,9 @@ function committeeAt(
 }
 
 /** Returns the elected coordinators by ascending term. */
-export function coordinatorsIn(facts: Facts, founder: NodeId): Map<number, Coordinator> {
+export function coordinatorsIn(facts: LogFacts, founder: NodeId): Map<number, Coordinator> {
   const elected = new Map<number, Coordinator>();
-  const known = new Map<string, InForce | null>([['', { committee: firstCommittee(founder), decision: null }]]);
+  const known = new Map<string, CommitteeInForce | null>([['', { committee: firstCommittee(founder), decision: null }]]);
   for (const [term, leads] of [...facts.leads].sort(([a], [b]) => a - b)) {
     const lead = leads.find(({ author, body }) => {
       const inForce = committeeAt(facts, elected, known, body.base);

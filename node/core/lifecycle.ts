@@ -9,17 +9,17 @@ import { append } from './append.ts';
 import type { Assignment } from './assign.ts';
 import { isCommitteeChanging, reviewCommittee } from './committee.ts';
 import { isLargeSwarm } from './config.ts';
-import { absentTerms, lossEnding, lostTerm } from './coordinator-loss.ts';
+import { absentTerms, coordinatorLossEnd, lostTerm } from './coordinator-loss.ts';
 import type { Effects } from './events.ts';
 import { refKey } from './facts.ts';
 import { applicants, formingObstacle } from './forming.ts';
 import { declareDown, isActingLeader, isResponsive, noteAdmitted } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
-import { type EndReason, GAVE_BACK, type NodeId, type Phase } from './messages.ts';
-import { decisiveTip } from './owned.ts';
+import { type EndReason, type NodeId, type Phase, RELEASED_SHARDS } from './messages.ts';
+import { lastOwnershipDecision } from './owned.ts';
 import { measureStartLeadMs } from './start-lead.ts';
-import { firstManifest, type LeaderState, type NodeState, ordersOf, swarmNow } from './state.ts';
-import { noteDepartures, windowsMissing } from './windows.ts';
+import { firstManifest, type LeaderState, type NodeState, operatorCommandsOf, swarmNow } from './state.ts';
+import { finalMissingWindows, noteDepartures } from './windows.ts';
 
 /** A review examines every node, so a large swarm is reviewed less often. Decisions wait for the next review. */
 const REVIEW_MS = { small: 20, large: 200 } as const;
@@ -63,7 +63,7 @@ function end(state: NodeState, effects: Effects, leader: LeaderState, reason: En
 
 function forming(state: NodeState, effects: Effects, leader: LeaderState): void {
   const first = firstManifest(state);
-  if (first !== null && ordersOf(state, first.manifest.runId).stop !== 'no') {
+  if (first !== null && operatorCommandsOf(state, first.manifest.runId).stop !== 'no') {
     return decidePhase(state, effects, leader, 'sealed', swarmNow(state), 'stopped', 'stopped by the operator', 'stoppedByOperator');
   }
   const members = applicants(state);
@@ -97,7 +97,7 @@ function commonEnd(state: NodeState, leader: LeaderState): { reason: EndReason; 
   const { manifest } = state.chain;
   if (manifest === null) return null;
   if (leader.abort !== null) return leader.abort;
-  if (ordersOf(state, manifest.runId).stop !== 'no') return { reason: 'stopped', message: 'stopped by the operator' };
+  if (operatorCommandsOf(state, manifest.runId).stop !== 'no') return { reason: 'stopped', message: 'stopped by the operator' };
   if (state.nowMs - state.manifestSeenMs > manifest.wallMsMax) {
     return { reason: 'wall-limit', message: `the time limit is ${Math.round(manifest.wallMsMax / 1000)} s` };
   }
@@ -112,7 +112,7 @@ function lossEnd(
   if (lost.length === 0) return null;
   if (liveLoadNodes(state).length === 0) return { reason: 'node-lost', message: 'every load node was lost' };
   // A node that released its shards before leaving is not a loss, even after a new hello has voided its release.
-  const missed = lost.filter((node) => state.chain.silentMs.get(node) !== GAVE_BACK);
+  const missed = lost.filter((node) => state.chain.silentMs.get(node) !== RELEASED_SHARDS);
   if (missed.length === 0) return null;
   if (policy.kind === 'fail') return { reason: 'node-lost', message: `${missed.length} node(s) lost, and onNodeLoss is fail` };
   if (policy.kind === 'reassign' || state.assignment === null || state.plan === null) return null;
@@ -130,18 +130,18 @@ function lossEnd(
 }
 
 /** Explains why shards cannot be placed. It reports cores first, because most users need more or larger machines. */
-function misfitText(state: NodeState, plan: Plan, unplaceable: Assignment['unplaceable']): string {
+function describeUnplaceable(state: NodeState, plan: Plan, unplaceable: Assignment['unplaceable']): string {
   const neededMillicores = plan.shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0);
-  const thereMillicores = liveLoadNodes(state).reduce(
+  const availableMillicores = liveLoadNodes(state).reduce(
     (sum, node) => sum + (state.chain.roster.get(node)?.capabilities.capacityMillicores ?? 0),
     0,
   );
-  const [misfit] = unplaceable;
+  const [unplaced] = unplaceable;
   const more = unplaceable.length > 1 ? ` (and ${unplaceable.length - 1} more)` : '';
-  const example = misfit === undefined ? '' : `shard ${misfit.shard} cannot be placed: ${misfit.reason}${more}`;
-  if (neededMillicores <= thereMillicores) return example;
+  const example = unplaced === undefined ? '' : `shard ${unplaced.shard} cannot be placed: ${unplaced.reason}${more}`;
+  if (neededMillicores <= availableMillicores) return example;
   const cores = (millicores: number): string => (millicores / 1000).toFixed(2);
-  return `the nodes are too small: ${cores(neededMillicores)} cores needed at the peak, ${cores(thereMillicores)} available; ${example}`;
+  return `the nodes are too small: ${cores(neededMillicores)} cores needed at the peak, ${cores(availableMillicores)} available; ${example}`;
 }
 
 /** Returns null once every live load node is ready for the latest decision, otherwise 'waiting' or a reason to end the run. */
@@ -149,10 +149,11 @@ function notReady(state: NodeState): { reason: EndReason; message: string } | 'w
   const { plan, assignment } = state;
   if (state.planFailed !== null) return { reason: 'setup-failed', message: state.planFailed };
   if (plan === null || assignment === null) return 'waiting';
-  if (assignment.unplaceable.length > 0) return { reason: 'unplaceable', message: misfitText(state, plan, assignment.unplaceable) };
-  const tip = decisiveTip(state);
+  if (assignment.unplaceable.length > 0)
+    return { reason: 'unplaceable', message: describeUnplaceable(state, plan, assignment.unplaceable) };
+  const tip = lastOwnershipDecision(state);
   if (tip === null) return 'waiting';
-  let waiting = state.hold !== null || meetingsIn(state).facts.size < plan.meetingCount;
+  let waiting = state.startBlocker !== null || meetingsIn(state).facts.size < plan.meetingCount;
   const key = refKey(tip);
   for (const node of liveLoadNodes(state)) {
     const problem = state.facts.ready.get(node)?.get(key);
@@ -188,7 +189,7 @@ function claiming(state: NodeState, effects: Effects, leader: LeaderState): void
   leader.claimingSinceMs = Math.min(leader.claimingSinceMs, state.nowMs);
   const setupMs = state.nowMs - leader.claimingSinceMs;
   if (manifest !== null && setupMs > manifest.setupMsMax) {
-    const why = state.hold === null ? '' : `: ${state.hold}`;
+    const why = state.startBlocker === null ? '' : `: ${state.startBlocker}`;
     end(state, effects, leader, 'setup-failed', `the nodes were not ready within ${Math.round(manifest.setupMsMax / 1000)} s${why}`);
   }
 }
@@ -215,7 +216,7 @@ function admitJoiners(state: NodeState, effects: Effects, leader: LeaderState): 
 function running(state: NodeState, effects: Effects, leader: LeaderState): void {
   const { chain, plan } = state;
   const lost = lostTerm(state);
-  const ended = lost === null ? commonEnd(state, leader) : lossEnding(lost);
+  const ended = lost === null ? commonEnd(state, leader) : coordinatorLossEnd(lost);
   if (ended !== null) return end(state, effects, leader, ended.reason, ended.message);
   // A coordinator that cannot load the plan resigns, and must not move T0 before it does.
   if (plan === null || chain.t0SwarmMs === null) return;
@@ -238,20 +239,20 @@ function running(state: NodeState, effects: Effects, leader: LeaderState): void 
 function draining(state: NodeState, effects: Effects, leader: LeaderState): void {
   const reason = state.chain.endReason ?? 'completed';
   // A coordinator that disappeared shortly before the planned end still gets its full timeout to return.
-  if (reason === 'completed' && leader.judge === 'no' && absentTerms(state).length > 0) {
+  if (reason === 'completed' && leader.evaluation === 'no' && absentTerms(state).length > 0) {
     const lost = lostTerm(state);
-    if (lost !== null) end(state, effects, leader, 'coordinator-lost', lossEnding(lost).message);
+    if (lost !== null) end(state, effects, leader, 'coordinator-lost', coordinatorLossEnd(lost).message);
     return;
   }
-  if (leader.judge === 'no') {
-    const missing = windowsMissing(state, leader);
+  if (leader.evaluation === 'no') {
+    const missing = finalMissingWindows(state, leader);
     if (missing === null) return;
-    leader.judge = 'asked';
+    leader.evaluation = 'asked';
     effects.start.push({ what: 'judge', reason, message: state.chain.endMessage, missing });
   }
-  if (leader.judged !== null && leader.judge !== 'done') {
-    leader.judge = 'done';
-    decidePhase(state, effects, leader, 'sealed', swarmNow(state), reason, leader.judged.message, leader.judged.exit);
+  if (leader.verdict !== null && leader.evaluation !== 'done') {
+    leader.evaluation = 'done';
+    decidePhase(state, effects, leader, 'sealed', swarmNow(state), reason, leader.verdict.message, leader.verdict.exit);
   }
 }
 
@@ -268,7 +269,7 @@ export function lifecycleTick(state: NodeState, effects: Effects): number {
   if (!isActingLeader(state)) return Number.POSITIVE_INFINITY;
   declareDown(state, effects, leader);
   noteDepartures(state, leader);
-  if (state.leave === 'no') moveOn(state, effects, leader);
+  if (state.leave === 'no') advancePhase(state, effects, leader);
   return Math.max(leader.nextReviewMs, plannedEndMs(state));
 }
 
@@ -279,7 +280,7 @@ function plannedEndMs({ chain, plan, clock, manifestSeenMs, leave }: NodeState):
   return Math.min(chain.t0SwarmMs - clock.offsetMs + plan.durationMs, limitMs);
 }
 
-function moveOn(state: NodeState, effects: Effects, leader: LeaderState): void {
+function advancePhase(state: NodeState, effects: Effects, leader: LeaderState): void {
   const { phase } = state.chain;
   if (phase === 'forming') forming(state, effects, leader);
   else if (phase === 'claiming') claiming(state, effects, leader);

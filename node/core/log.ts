@@ -4,7 +4,7 @@
 // only exception is a forked log, which indicates a faulty node and is counted.
 
 import { assert } from '../base/assert.ts';
-import { BOUNDS } from './config.ts';
+import { CORE_LIMITS } from './config.ts';
 import type { Entry, NodeId } from './messages.ts';
 
 export interface LogState {
@@ -25,7 +25,7 @@ export interface LogState {
  */
 const LAMPORT_FOLLOWED_MAX = 2 ** 48;
 
-export type Refusal = 'too-many-authors' | 'too-many-entries' | 'broken-chain' | 'fork' | 'pending-full' | 'bad-lamport';
+export type EntryRejection = 'too-many-authors' | 'too-many-entries' | 'broken-chain' | 'fork' | 'pending-full' | 'bad-lamport';
 
 export const createLog = (): LogState => ({ authors: new Map(), pending: new Map(), pendingCount: 0, lamport: 0, size: 0, digest: 0 });
 
@@ -36,7 +36,7 @@ export const entryAt = (log: LogState, author: NodeId, seq: number): Entry | und
 
 const digestOf = (entry: Entry): number => Number.parseInt(entry.hash.slice(0, 8), 16) | 0;
 
-function chainRefusal(entries: readonly Entry[], entry: Entry): Refusal | null {
+function chainRejection(entries: readonly Entry[], entry: Entry): EntryRejection | null {
   const last = entries[entries.length - 1];
   if (entry.prev !== (last?.hash ?? '')) return 'broken-chain';
   if (entry.lamport <= (last?.lamport ?? 0) || entry.lamport > Number.MAX_SAFE_INTEGER / 2) return 'bad-lamport';
@@ -50,8 +50,8 @@ function push(log: LogState, entries: Entry[], entry: Entry): void {
   if (entry.lamport > log.lamport && entry.lamport <= LAMPORT_FOLLOWED_MAX) log.lamport = entry.lamport;
 }
 
-function hold(log: LogState, entry: Entry): Refusal | null {
-  if (log.pendingCount >= BOUNDS.pendingEntriesMax) return 'pending-full';
+function bufferPending(log: LogState, entry: Entry): EntryRejection | null {
+  if (log.pendingCount >= CORE_LIMITS.pendingEntriesMax) return 'pending-full';
   const waiting = log.pending.get(entry.author) ?? new Map<number, Entry>();
   log.pending.set(entry.author, waiting);
   const held = waiting.get(entry.seq);
@@ -62,15 +62,15 @@ function hold(log: LogState, entry: Entry): Refusal | null {
 }
 
 /** Moves buffered entries into the log once their predecessor is present. Returns a rejection if one of them is invalid. */
-function drain(log: LogState, author: NodeId, entries: Entry[], accepted: Entry[]): Refusal | null {
+function drainPending(log: LogState, author: NodeId, entries: Entry[], accepted: Entry[]): EntryRejection | null {
   const waiting = log.pending.get(author);
   if (waiting === undefined) return null;
-  let refusal: Refusal | null = null;
+  let rejection: EntryRejection | null = null;
   for (let next = waiting.get(entries.length + 1); next !== undefined; next = waiting.get(entries.length + 1)) {
     waiting.delete(next.seq);
     log.pendingCount -= 1;
-    refusal = chainRefusal(entries, next);
-    if (refusal !== null) break;
+    rejection = chainRejection(entries, next);
+    if (rejection !== null) break;
     push(log, entries, next);
     accepted.push(next);
   }
@@ -80,30 +80,30 @@ function drain(log: LogState, author: NodeId, entries: Entry[], accepted: Entry[
     log.pendingCount -= 1;
   }
   if (waiting.size === 0) log.pending.delete(author);
-  return refusal;
+  return rejection;
 }
 
 /** Adds one entry, and appends to `accepted` every entry that joins the log as a result, in sequence. Duplicates are ignored. */
-export function ingest(log: LogState, entry: Entry, accepted: Entry[]): Refusal | null {
+export function ingest(log: LogState, entry: Entry, accepted: Entry[]): EntryRejection | null {
   let entries = log.authors.get(entry.author);
   if (entries === undefined) {
-    if (log.authors.size >= BOUNDS.authorsMax) return 'too-many-authors';
-    if (entry.seq > 1) return hold(log, entry);
+    if (log.authors.size >= CORE_LIMITS.authorsMax) return 'too-many-authors';
+    if (entry.seq > 1) return bufferPending(log, entry);
     entries = [];
     log.authors.set(entry.author, entries);
   }
-  if (entry.seq > BOUNDS.entriesPerAuthorMax) return 'too-many-entries';
+  if (entry.seq > CORE_LIMITS.entriesPerAuthorMax) return 'too-many-entries';
   const held = entries[entry.seq - 1];
   if (held !== undefined) return held.hash === entry.hash ? null : 'fork';
-  if (entry.seq > entries.length + 1) return hold(log, entry);
-  const refusal = chainRefusal(entries, entry);
-  if (refusal !== null) {
+  if (entry.seq > entries.length + 1) return bufferPending(log, entry);
+  const rejection = chainRejection(entries, entry);
+  if (rejection !== null) {
     if (entries.length === 0) log.authors.delete(entry.author);
-    return refusal;
+    return rejection;
   }
   push(log, entries, entry);
   accepted.push(entry);
-  return drain(log, entry.author, entries, accepted);
+  return drainPending(log, entry.author, entries, accepted);
 }
 
 /** Returns the header of the author's next entry: chained to its last one, with a Lamport time after every entry seen. */
@@ -117,6 +117,6 @@ export function nextHeader(log: LogState, author: NodeId): { author: NodeId; seq
 export function appendOwn(log: LogState, entry: Entry): void {
   const entries = log.authors.get(entry.author) ?? [];
   log.authors.set(entry.author, entries);
-  assert(entry.seq === entries.length + 1 && chainRefusal(entries, entry) === null, 'a local entry does not continue the local log');
+  assert(entry.seq === entries.length + 1 && chainRejection(entries, entry) === null, 'a local entry does not continue the local log');
   push(log, entries, entry);
 }

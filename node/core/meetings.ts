@@ -6,7 +6,7 @@ import type { MeetingFacts } from '../plan/plan-types.ts';
 import type { NodeId } from './messages.ts';
 import type { Meetings, MeetingsCache, NodeState } from './state.ts';
 
-function gather(state: NodeState): MeetingsCache {
+function collectMeetings(state: NodeState): MeetingsCache {
   const facts = new Map<number, { facts: MeetingFacts; lamport: number; author: NodeId }>();
   const torndown = new Set<number>();
   for (const { author, lamport, body } of state.facts.meetings) {
@@ -25,6 +25,6 @@ function gather(state: NodeState): MeetingsCache {
 export function meetingsIn(state: NodeState): Meetings {
   const known = state.meetings;
   if (known !== null && known.entries === state.facts.meetings.length && known.roster === state.chain.roster) return known;
-  state.meetings = gather(state);
+  state.meetings = collectMeetings(state);
   return state.meetings;
 }

@@ -4,7 +4,7 @@
 // WIRE_VERSION.
 
 import type { ExitName } from '../base/errors.ts';
-import type { MeetingFacts, NodeLossPolicy, ScaleOrder, ShardId } from '../plan/plan-types.ts';
+import type { MeetingFacts, NodeLossPolicy, ScaleCommand, ShardId } from '../plan/plan-types.ts';
 
 export const WIRE_VERSION = 2;
 
@@ -83,13 +83,13 @@ export interface Manifest {
  * A command that only the operator may issue, signed with the operator's key over its DAG-CBOR encoding. The wire field
  * `order` holds the command's type.
  */
-export type Order =
+export type OperatorCommand =
   | { readonly order: 'manifest'; readonly manifest: Manifest }
   | { readonly order: 'stop'; readonly runId: string; readonly mode: 'drain' | 'now'; readonly reason: string }
-  | { readonly order: 'scale'; readonly runId: string; readonly scale: ScaleOrder }
+  | { readonly order: 'scale'; readonly runId: string; readonly scale: ScaleCommand }
   | { readonly order: 'fault'; readonly runId: string; readonly fault: unknown };
-export interface SignedOrder {
-  readonly order: Order;
+export interface SignedCommand {
+  readonly order: OperatorCommand;
   readonly signature: Uint8Array;
 }
 
@@ -97,11 +97,11 @@ export interface SignedOrder {
  * Wraps a node's fault report as a `fault` command with an all-zero signature. This is compatible with wire version 1,
  * in which a command without the operator's signature is forwarded and ignored.
  */
-export const asWord = (runId: string, fault: unknown): SignedOrder => ({
+export const wrapFaultReport = (runId: string, fault: unknown): SignedCommand => ({
   order: { order: 'fault', runId, fault },
   signature: new Uint8Array(64),
 });
-export const isWordEntry = (entry: Entry): boolean => entry.kind === 'fault' && entry.body.signature.every((byte) => byte === 0);
+export const isFaultReportEntry = (entry: Entry): boolean => entry.kind === 'fault' && entry.body.signature.every((byte) => byte === 0);
 
 /** Phases in chronological order. 'forming' means that there is no roster yet. */
 export const PHASES = ['forming', 'claiming', 'running', 'draining', 'sealed'] as const;
@@ -133,7 +133,7 @@ export interface Claim {
  * The `silentMs` value in a `down` decision for a node that stopped its load, released its claims and left. This is not
  * a loss, so its shards are reassigned under any loss policy.
  */
-export const GAVE_BACK = -1;
+export const RELEASED_SHARDS = -1;
 
 /** Entry bodies by kind. */
 export interface EntryBodies {
@@ -180,10 +180,10 @@ export interface EntryBodies {
   readonly accept: ChainPosition & { readonly decision: DecisionRef };
   /** The author led `term`, was replaced, and has reconnected to the swarm. */
   readonly returned: { readonly term: number };
-  readonly manifest: SignedOrder;
-  readonly stop: SignedOrder;
-  readonly scale: SignedOrder;
-  readonly fault: SignedOrder;
+  readonly manifest: SignedCommand;
+  readonly stop: SignedCommand;
+  readonly scale: SignedCommand;
+  readonly fault: SignedCommand;
   /** The author claims these shards under that decision. */
   readonly claim: { readonly decision: DecisionRef; readonly claims: readonly Claim[] };
   /** A node that leaves early has released these claims, and their load has stopped. */

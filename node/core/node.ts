@@ -6,50 +6,50 @@
 import { unreachable } from '../base/assert.ts';
 import type { ExitName } from '../base/errors.ts';
 import { createRng } from '../base/rng.ts';
-import { append, receive, refreshDerived, sayHello } from './append.ts';
+import { append, appendHello, receiveEntries, refreshDerived } from './append.ts';
 import { emptyChain } from './chain.ts';
-import { createTold, reportChanges } from './changes.ts';
-import { createClock } from './clock.ts';
+import { createReportedState, reportChanges } from './changes.ts';
+import { createClockState } from './clock.ts';
 import { onTimeMessage, requestTimeIfLost } from './clock-recovery.ts';
 import { committeeTick } from './committee.ts';
 import type { NodeConfig } from './config.ts';
 import { noteOwnStall, supersededTermsTick } from './coordinator-loss.ts';
-import { leave } from './drain.ts';
+import { leaveSwarm } from './drain.ts';
 import { createElection, electionTick, onVoteRequest, onVoteResponse } from './election.ts';
-import { type Departure, type Effects, type NodeEvent, noEffects, type Restored, type SignalMode } from './events.ts';
-import { absorb, createFacts } from './facts.ts';
-import { forgive, guardTick } from './guards.ts';
+import { type Departure, type Effects, type NodeEvent, noEffects, type RestoredState, type SignalMode } from './events.ts';
+import { applyEntry, createLogFacts } from './facts.ts';
+import { discountSuspension, exitConditionsTick } from './guards.ts';
 import { leaderTick, noteExit, onStatusReport } from './leader.ts';
 import { lifecycleTick } from './lifecycle.ts';
 import { createLog, ingest } from './log.ts';
-import { asWord, type Gossip, type Message, type NodeId, type SignedOrder } from './messages.ts';
-import { createOwner, lapseIfDue } from './owned.ts';
-import { onLocal, ownerTick } from './owner.ts';
-import { countRefused, firstManifest, type NodeState } from './state.ts';
+import { type Gossip, type Message, type NodeId, type SignedCommand, wrapFaultReport } from './messages.ts';
+import { createOwnerState, expireLeaseIfDue } from './owned.ts';
+import { onLocalEvent, ownerTick } from './owner.ts';
+import { countRejected, firstManifest, type NodeState } from './state.ts';
 import { onHeartbeat, onStatusAck, statusReportTick } from './status-report.ts';
-import { askMore, createSync, onSyncMessage, peerDown, peerUp, syncTick } from './sync.ts';
-import { createWindows, onWindowsHeld, restoreRunAge } from './windows.ts';
+import { createSyncState, onSyncMessage, peerDown, peerUp, requestMore, syncTick } from './sync.ts';
+import { createWindowsState, onWindowsHeld, restoreRunAge } from './windows.ts';
 
 /** Maximum sleep between steps. Limits how late a deadline without a scheduled wakeup is noticed. */
 const TICK_MS_MAX = 250;
 /** A step that is this late means that the process was suspended. */
-const STOOD_STILL_MS = 1000;
+const SUSPENSION_MS = 1000;
 
-function restore(state: NodeState, restored: Restored): void {
+function restore(state: NodeState, restored: RestoredState): void {
   const entries = [...restored.entries].sort((a, b) => (a.author === b.author ? a.seq - b.seq : a.author < b.author ? -1 : 1));
   for (const entry of entries) {
     const accepted: typeof entries = [];
-    const refusal = ingest(state.log, entry, accepted);
-    if (refusal !== null) countRefused(state, refusal);
-    for (const one of accepted) absorb(state.facts, one, state.config.verifyOrder);
+    const rejection = ingest(state.log, entry, accepted);
+    if (rejection !== null) countRejected(state, rejection);
+    for (const one of accepted) applyEntry(state.facts, one, state.config.verifyCommand);
   }
   for (const [term, votes] of state.facts.votes)
     if (votes.has(state.config.self)) state.election.votedTerm = Math.max(state.election.votedTerm, term);
 }
 
 /** Creates the state of a starting node. `restored` comes from its data folder. The first step announces the node. */
-export function createNode(config: NodeConfig, nowMs: number, restored?: Restored): NodeState {
-  const facts = createFacts();
+export function createNode(config: NodeConfig, nowMs: number, restored?: RestoredState): NodeState {
+  const facts = createLogFacts();
   const known = restored !== undefined && restored.entries.length > 0;
   const state: NodeState = {
     config,
@@ -58,10 +58,10 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
     wakeAtMs: nowMs,
     log: createLog(),
     facts,
-    sync: createSync(),
+    sync: createSyncState(),
     election: createElection(nowMs, known, config.timing.leaseMs),
-    owner: createOwner(restored?.windowLast ?? 0),
-    clock: createClock(),
+    owner: createOwnerState(restored?.windowLast ?? 0),
+    clock: createClockState(),
     leader: null,
     derivedVersion: -1,
     coordinators: new Map(),
@@ -70,18 +70,18 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
     chainComplete: true,
     assignment: null,
     assignmentFor: '',
-    fold: null,
+    assignmentState: null,
     plan: null,
     planRequestedHash: '',
     planFailed: null,
-    hold: null,
-    isBreaking: false,
+    startBlocker: null,
+    hasActiveFault: false,
     bootedMs: nowMs,
     manifestSeenMs: Number.POSITIVE_INFINITY,
     drainingSinceMs: Number.POSITIVE_INFINITY,
     orphanSinceMs: nowMs,
     supersededMs: new Map(),
-    windows: createWindows(),
+    windows: createWindowsState(),
     meetings: null,
     leave: 'no',
     departure: null,
@@ -89,7 +89,7 @@ export function createNode(config: NodeConfig, nowMs: number, restored?: Restore
     exitAs: null,
     exited: false,
     refused: new Map(),
-    told: createTold(),
+    reported: createReportedState(),
   };
   if (restored !== undefined) restore(state, restored);
   refreshDerived(state);
@@ -103,11 +103,11 @@ function maybeHello(state: NodeState, effects: Effects): void {
   const { config, facts } = state;
   const known = facts.hellos.get(config.self);
   if (known !== undefined && known.body.incarnation >= config.incarnation) return;
-  sayHello(state, effects);
+  appendHello(state, effects);
 }
 
-function onOrder(state: NodeState, effects: Effects, order: SignedOrder): void {
-  if (!state.config.verifyOrder(order)) return countRefused(state, 'order-without-operator-signature');
+function onCommand(state: NodeState, effects: Effects, order: SignedCommand): void {
+  if (!state.config.verifyCommand(order)) return countRejected(state, 'order-without-operator-signature');
   switch (order.order.order) {
     case 'manifest':
       append(state, effects, 'manifest', order);
@@ -129,7 +129,7 @@ function onOrder(state: NodeState, effects: Effects, order: SignedOrder): void {
 function onGossip(state: NodeState, effects: Effects, from: NodeId, gossip: Gossip): void {
   switch (gossip.type) {
     case 'entries':
-      receive(state, effects, gossip.entries, null);
+      receiveEntries(state, effects, gossip.entries, null);
       return;
     case 'heartbeat':
       return onHeartbeat(state, effects, from, gossip, false);
@@ -144,7 +144,7 @@ function onMessage(state: NodeState, effects: Effects, from: NodeId, message: Me
     case 'want':
       return onSyncMessage(state, effects, from, message);
     case 'entries':
-      return askMore(state, effects, from, receive(state, effects, message.entries, from), message.entries.length);
+      return requestMore(state, effects, from, receiveEntries(state, effects, message.entries, from), message.entries.length);
     case 'heartbeat':
       return onHeartbeat(state, effects, from, message, true);
     case 'vote-request':
@@ -206,21 +206,21 @@ function handle(state: NodeState, effects: Effects, event: NodeEvent): void {
       state.planFailed = event.message;
       return;
     case 'order':
-      return onOrder(state, effects, event.order);
+      return onCommand(state, effects, event.order);
     case 'word':
-      append(state, effects, 'fault', asWord(state.chain.manifest?.runId ?? '', event.word));
+      append(state, effects, 'fault', wrapFaultReport(state.chain.manifest?.runId ?? '', event.word));
       return;
     case 'hold':
-      state.hold = event.why;
+      state.startBlocker = event.why;
       return;
     case 'breaking':
-      state.isBreaking = event.isBreaking;
+      state.hasActiveFault = event.hasActiveFault;
       return;
     case 'abort-wanted':
       if (state.leader !== null) state.leader.abort = { reason: event.reason, message: event.message };
       return;
     case 'judged':
-      if (state.leader !== null) state.leader.judged = { exit: event.exit, message: event.message };
+      if (state.leader !== null) state.leader.verdict = { exit: event.exit, message: event.message };
       return;
     case 'signal':
       return onSignal(state, event.mode, event.why);
@@ -242,7 +242,7 @@ function handle(state: NodeState, effects: Effects, event: NodeEvent): void {
     case 'load-stopped':
     case 'torn-down':
     case 'window-closed':
-      return onLocal(state, effects, event);
+      return onLocalEvent(state, effects, event);
     default:
       unreachable(event);
   }
@@ -255,7 +255,7 @@ function maybeLoadPlan(state: NodeState, effects: Effects): void {
   state.manifestSeenMs = Math.min(state.manifestSeenMs, state.nowMs);
   if (state.planRequestedHash === manifest.planHash) return;
   state.planRequestedHash = manifest.planHash;
-  const author = state.facts.orders.find(({ signed }) => signed.order.order === 'manifest')?.entry.author;
+  const author = state.facts.commands.find(({ signed }) => signed.order.order === 'manifest')?.entry.author;
   const from = [author, state.coordinator?.node, ...state.sync.peers.keys()].filter(
     (node) => node !== undefined && node !== state.config.self,
   );
@@ -267,12 +267,12 @@ export function step(state: NodeState, event: NodeEvent): Effects {
   const effects = noEffects();
   if (state.exited) return effects;
   const lateMs = event.nowMs - state.wakeAtMs;
-  if (lateMs > STOOD_STILL_MS) {
-    forgive(state, lateMs);
+  if (lateMs > SUSPENSION_MS) {
+    discountSuspension(state, lateMs);
     noteOwnStall(state, lateMs);
   }
   state.nowMs = Math.max(state.nowMs, event.nowMs);
-  lapseIfDue(state, effects);
+  expireLeaseIfDue(state, effects);
   maybeHello(state, effects);
   handle(state, effects, event);
   maybeLoadPlan(state, effects);
@@ -284,9 +284,9 @@ export function step(state: NodeState, event: NodeEvent): Effects {
   reportChanges(state, effects);
   const reportMs = statusReportTick(state, effects);
   if (state.config.role !== 'witness') ownerTick(state, effects);
-  else if (state.leave === 'wanted' || state.leave === 'released') leave(state, effects);
+  else if (state.leave === 'wanted' || state.leave === 'released') leaveSwarm(state, effects);
   const syncMs = syncTick(state, effects);
-  const guardMs = guardTick(state, effects);
+  const guardMs = exitConditionsTick(state, effects);
   state.wakeAtMs = Math.max(
     state.nowMs + 1,
     Math.min(state.nowMs + TICK_MS_MAX, campaignMs, heartbeatMs, reviewMs, reportMs, syncMs, guardMs),

@@ -8,7 +8,7 @@ import { claimKey } from './facts.ts';
 import type { Claim, DecisionRef } from './messages.ts';
 import { type NodeState, type OwnedShard, type OwnerState, swarmNow } from './state.ts';
 
-export const createOwner = (windowLast: number): OwnerState => ({
+export const createOwnerState = (windowLast: number): OwnerState => ({
   owned: new Map(),
   leaving: new Set(),
   grantUntilMs: Number.NEGATIVE_INFINITY,
@@ -19,18 +19,18 @@ export const createOwner = (windowLast: number): OwnerState => ({
   readyFor: '',
   problem: null,
   startedT0SwarmMs: null,
-  heardT0SwarmMs: null,
-  scalesKnown: 0,
+  confirmedT0SwarmMs: null,
+  scalesForwarded: 0,
   windowLast,
   nextReportMs: 0,
   lastWindowAfter: 0,
   doneWritten: false,
   teardownFailures: 0,
-  lapsed: false,
+  isLeaseExpired: false,
 });
 
 /** Returns the last decision that changes shard owners, which `ready` entries refer to. */
-export function decisiveTip(state: NodeState): DecisionRef | null {
+export function lastOwnershipDecision(state: NodeState): DecisionRef | null {
   for (let index = state.chain.decisions.length - 1; index >= 0; index--) {
     const entry = state.chain.decisions[index];
     if (entry !== undefined && (entry.kind === 'roster' || entry.kind === 'down')) return { author: entry.author, seq: entry.seq };
@@ -46,7 +46,7 @@ export function stopShards(state: NodeState, effects: Effects, shards: readonly 
 }
 
 /** Returns whether the effective chain assigns exactly this claim to this node, and the node has not released it. */
-export function isWanted(state: NodeState, claim: Claim): boolean {
+export function isAssignedToSelf(state: NodeState, claim: Claim): boolean {
   const { assignment, config, facts } = state;
   if (assignment === null || assignment.owners[claim.shard] !== config.self || assignment.epochs[claim.shard] !== claim.epoch) return false;
   return !facts.releases.has(`${claimKey(claim.shard, claim.epoch)}/${config.self}`) && !state.chain.down.has(config.self);
@@ -59,10 +59,10 @@ export function meetingsOf(plan: Plan, claim: Claim): number[] {
 }
 
 /** Stops the load if the lease has expired. Runs first in every step, so that a paused node stops before it acts on any input. */
-export function lapseIfDue(state: NodeState, effects: Effects): void {
+export function expireLeaseIfDue(state: NodeState, effects: Effects): void {
   const { owner } = state;
-  if (owner.lapsed || state.nowMs < owner.grantUntilMs) return;
-  owner.lapsed = true;
+  if (owner.isLeaseExpired || state.nowMs < owner.grantUntilMs) return;
+  owner.isLeaseExpired = true;
   owner.isSettled = false;
   const running = [...owner.owned.values()].filter((shard) => shard.stage === 'running');
   if (running.length === 0) return;

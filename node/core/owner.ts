@@ -5,15 +5,15 @@
 
 import type { MeetingFacts, Plan } from '../plan/plan-types.ts';
 import { append } from './append.ts';
-import { BOUNDS } from './config.ts';
-import { drain, leave, undoDrain } from './drain.ts';
+import { CORE_LIMITS } from './config.ts';
+import { drain, leaveSwarm, undoDrain } from './drain.ts';
 import type { Effects, NodeEvent } from './events.ts';
 import { claimKey, refKey } from './facts.ts';
-import { hearsCoordinator } from './leader.ts';
+import { hasCoordinatorContact } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
 import type { Claim, DecisionRef } from './messages.ts';
-import { decisiveTip, isWanted, meetingsOf, stopShards } from './owned.ts';
-import { type NodeState, type OwnedShard, ordersOf } from './state.ts';
+import { isAssignedToSelf, lastOwnershipDecision, meetingsOf, stopShards } from './owned.ts';
+import { type NodeState, type OwnedShard, operatorCommandsOf } from './state.ts';
 
 /** A first start that is later than this counts as a restart, so its endpoints go through the ramp limiter instead of starting together. */
 const LATE_START_MS = 2000;
@@ -21,7 +21,7 @@ const LATE_START_MS = 2000;
  * Load is dispatched to the workers this long before T0. It is not sent earlier, because each round trip improves the
  * local estimate of T0, and not later, because a worker may have thousands of endpoints to schedule.
  */
-const HAND_OVER_MS = 500;
+const DISPATCH_LEAD_MS = 500;
 
 /** Reconciles the owned shards with the assignment: drops those that moved away and claims new ones. */
 function reconcile(state: NodeState, effects: Effects): void {
@@ -31,7 +31,7 @@ function reconcile(state: NodeState, effects: Effects): void {
   const releases = state.facts.releases.size;
   if (last?.chain === state.chain && last.assignment === assignment && last.releases === releases) return;
   owner.reconciledFor = { chain: state.chain, assignment, releases };
-  const moved = [...owner.owned.values()].filter((shard) => !isWanted(state, shard.claim));
+  const moved = [...owner.owned.values()].filter((shard) => !isAssignedToSelf(state, shard.claim));
   for (const shard of moved) {
     owner.owned.delete(shard.claim.shard);
     if (shard.stage === 'running' || shard.stage === 'stopping') owner.leaving.add(claimKey(shard.claim.shard, shard.claim.epoch));
@@ -47,9 +47,9 @@ function reconcile(state: NodeState, effects: Effects): void {
   const fresh: Claim[] = [];
   assignment.owners.forEach((node, shard) => {
     const claim = { shard, epoch: assignment.epochs[shard] ?? 0 };
-    if (node === config.self && !owner.owned.has(shard) && isWanted(state, claim)) fresh.push(claim);
+    if (node === config.self && !owner.owned.has(shard) && isAssignedToSelf(state, claim)) fresh.push(claim);
   });
-  const tip = decisiveTip(state);
+  const tip = lastOwnershipDecision(state);
   if (fresh.length === 0 || tip === null) return;
   for (const claim of fresh)
     owner.owned.set(claim.shard, { claim, stage: 'claimed', provisioning: false, torndown: false, started: false });
@@ -57,14 +57,14 @@ function reconcile(state: NodeState, effects: Effects): void {
   effects.start.push({ what: 'prepare', claims: fresh });
 }
 
-const lacking = (state: NodeState, plan: Plan, claim: Claim): number[] =>
+const unprovisionedMeetings = (state: NodeState, plan: Plan, claim: Claim): number[] =>
   meetingsOf(plan, claim).filter((meeting) => !meetingsIn(state).facts.has(meeting));
 
 function provision(state: NodeState, effects: Effects, plan: Plan): void {
   if (plan.meetingCount === 0) return;
   for (const shard of state.owner.owned.values()) {
     if (shard.stage !== 'ready' || shard.provisioning || plan.shards[shard.claim.shard]?.kind !== 'meetings') continue;
-    const meetings = lacking(state, plan, shard.claim);
+    const meetings = unprovisionedMeetings(state, plan, shard.claim);
     if (meetings.length === 0) continue;
     shard.provisioning = true;
     effects.start.push({ what: 'provision', claim: shard.claim, meetings });
@@ -79,14 +79,14 @@ function writeReady(state: NodeState, effects: Effects, decision: DecisionRef, p
 function announceReady(state: NodeState, effects: Effects): void {
   const { plan, owner, chain } = state;
   if (!chain.roster.has(state.config.self) || chain.phase !== 'claiming') return;
-  const tip = decisiveTip(state);
+  const tip = lastOwnershipDecision(state);
   if (tip === null || owner.readyFor === refKey(tip)) return;
   const problem = state.planFailed ?? owner.problem;
   if (problem !== null) return writeReady(state, effects, tip, problem);
   // Without a lease this node could not start at T0.
-  if (plan === null || state.assignment === null || owner.lapsed) return;
+  if (plan === null || state.assignment === null || owner.isLeaseExpired) return;
   for (const shard of owner.owned.values()) {
-    if (shard.stage === 'claimed' || lacking(state, plan, shard.claim).length > 0) return;
+    if (shard.stage === 'claimed' || unprovisionedMeetings(state, plan, shard.claim).length > 0) return;
   }
   writeReady(state, effects, tip, null);
 }
@@ -99,11 +99,11 @@ function mayStart(state: NodeState): boolean {
 function startLoad(state: NodeState, effects: Effects, plan: Plan): void {
   const { owner, chain, clock } = state;
   // A start decision that arrives while the coordinator is silent may be void under a successor that is being elected.
-  if (hearsCoordinator(state)) owner.heardT0SwarmMs = chain.t0SwarmMs;
-  if (!mayStart(state) || chain.t0SwarmMs === null || owner.heardT0SwarmMs !== chain.t0SwarmMs) return;
+  if (hasCoordinatorContact(state)) owner.confirmedT0SwarmMs = chain.t0SwarmMs;
+  if (!mayStart(state) || chain.t0SwarmMs === null || owner.confirmedT0SwarmMs !== chain.t0SwarmMs) return;
   const t0Ms = chain.t0SwarmMs - clock.offsetMs;
   const lateMs = state.nowMs - t0Ms;
-  if (lateMs < -HAND_OVER_MS) return;
+  if (lateMs < -DISPATCH_LEAD_MS) return;
   const due: OwnedShard[] = [];
   for (const shard of owner.owned.values())
     if (shard.stage === 'ready' && plan.shards[shard.claim.shard]?.kind === 'endpoints') due.push(shard);
@@ -120,12 +120,12 @@ function startLoad(state: NodeState, effects: Effects, plan: Plan): void {
   }
 }
 
-function passScales(state: NodeState, effects: Effects): void {
+function forwardScaleCommands(state: NodeState, effects: Effects): void {
   const runId = state.chain.manifest?.runId;
   if (runId === undefined) return;
-  const { scales } = ordersOf(state, runId);
-  for (const scale of scales.slice(state.owner.scalesKnown)) effects.start.push({ what: 'scale', scale });
-  state.owner.scalesKnown = scales.length;
+  const { scales } = operatorCommandsOf(state, runId);
+  for (const scale of scales.slice(state.owner.scalesForwarded)) effects.start.push({ what: 'scale', scale });
+  state.owner.scalesForwarded = scales.length;
 }
 
 function ownedBy(state: NodeState, claim: Claim): OwnedShard | undefined {
@@ -134,13 +134,13 @@ function ownedBy(state: NodeState, claim: Claim): OwnedShard | undefined {
 }
 
 function writeMeetings(state: NodeState, effects: Effects, facts: readonly MeetingFacts[]): void {
-  for (let first = 0; first < facts.length; first += BOUNDS.meetingFactsPerEntryMax) {
-    append(state, effects, 'meeting', { facts: facts.slice(first, first + BOUNDS.meetingFactsPerEntryMax), torndown: [] });
+  for (let first = 0; first < facts.length; first += CORE_LIMITS.meetingFactsPerEntryMax) {
+    append(state, effects, 'meeting', { facts: facts.slice(first, first + CORE_LIMITS.meetingFactsPerEntryMax), torndown: [] });
   }
 }
 
 /** Handles events from this node's workers and spool. */
-export function onLocal(state: NodeState, effects: Effects, event: NodeEvent): void {
+export function onLocalEvent(state: NodeState, effects: Effects, event: NodeEvent): void {
   const { owner } = state;
   switch (event.type) {
     case 'prepared':
@@ -199,7 +199,7 @@ function stopVoidStart(state: NodeState, effects: Effects): void {
 /** Periodic work of nodes that produce windows. A scout owns no shards, but drains like the others. */
 export function ownerTick(state: NodeState, effects: Effects): void {
   const { phase } = state.chain;
-  if (state.leave !== 'no') return leave(state, effects);
+  if (state.leave !== 'no') return leaveSwarm(state, effects);
   if (phase !== 'claiming' && phase !== 'running' && phase !== 'draining') return;
   stopVoidStart(state, effects);
   reconcile(state, effects);
@@ -208,6 +208,6 @@ export function ownerTick(state: NodeState, effects: Effects): void {
   if (state.plan === null) return;
   provision(state, effects, state.plan);
   announceReady(state, effects);
-  passScales(state, effects);
+  forwardScaleCommands(state, effects);
   startLoad(state, effects, state.plan);
 }

@@ -22,7 +22,7 @@ export function quorumValue(committee: Committee, valueOfVoter: (voter: NodeId) 
 }
 
 /** Returns whether `node` alone forms a quorum. */
-export const votesAlone = (committee: Committee, node: NodeId): boolean => hasQuorum(committee, (voter) => voter === node);
+export const isSoleVoter = (committee: Committee, node: NodeId): boolean => hasQuorum(committee, (voter) => voter === node);
 
 export const hasQuorum = (committee: Committee, agrees: (voter: NodeId) => boolean): boolean =>
   quorumValue(committee, (voter) => (agrees(voter) ? 1 : 0)) === 1;

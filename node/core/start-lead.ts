@@ -27,10 +27,10 @@ function prepareMs({ plan, assignment }: NodeState): number {
   return Math.max(0, ...sessions.values()) * PREPARE_MS_PER_SESSION;
 }
 
-function haveAllEchoed({ chain, config }: NodeState, leader: LeaderState, sentMs: number): boolean {
+function haveAllAcked({ chain, config }: NodeState, leader: LeaderState, sentMs: number): boolean {
   for (const node of chain.roster.keys()) {
     if (node === config.self || chain.down.has(node)) continue;
-    if ((leader.echoedMs.get(node) ?? Number.NEGATIVE_INFINITY) < sentMs) return false;
+    if ((leader.ackedMs.get(node) ?? Number.NEGATIVE_INFINITY) < sentMs) return false;
   }
   return true;
 }
@@ -39,11 +39,11 @@ function haveAllEchoed({ chain, config }: NodeState, leader: LeaderState, sentMs
 export function measureStartLeadMs(state: NodeState, effects: Effects, leader: LeaderState): number | null {
   const { startLeadMs, syncMs } = state.config.timing;
   // A fault is dispatched seconds before it is due, and the first one may be due at T0.
-  if (state.facts.orders.some(({ signed }) => signed.order.order === 'fault')) return startLeadMs;
+  if (state.facts.commands.some(({ signed }) => signed.order.order === 'fault')) return startLeadMs;
   const { probe } = leader;
   if (probe !== null) {
     const roundTripMs = state.nowMs - probe.sentMs;
-    if (!haveAllEchoed(state, leader, probe.sentMs)) return roundTripMs > startLeadMs * PROBE_FRACTION_MAX ? startLeadMs : null;
+    if (!haveAllAcked(state, leader, probe.sentMs)) return roundTripMs > startLeadMs * PROBE_FRACTION_MAX ? startLeadMs : null;
     const isLast = probe.round >= (state.config.expectNodes > 1 ? PROBE_ROUNDS : 1);
     if (isLast) return Math.min(startLeadMs, syncMs + ROUND_TRIPS * roundTripMs + prepareMs(state));
   }

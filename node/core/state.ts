@@ -4,12 +4,12 @@
 import type { ExitName } from '../base/errors.ts';
 import type { NumberSet } from '../base/number-set.ts';
 import type { Rng } from '../base/rng.ts';
-import type { MeetingFacts, Plan, ScaleOrder, ShardId } from '../plan/plan-types.ts';
+import type { MeetingFacts, Plan, ScaleCommand, ShardId } from '../plan/plan-types.ts';
 import type { Assignment } from './assign.ts';
-import type { AssignmentFold, assignmentOf, ChainView } from './chain.ts';
+import type { AssignmentState, assignmentOf, ChainView } from './chain.ts';
 import type { NodeConfig } from './config.ts';
 import type { Departure } from './events.ts';
-import type { Facts } from './facts.ts';
+import type { LogFacts } from './facts.ts';
 import type { Coordinator } from './leadership.ts';
 import type { LogState } from './log.ts';
 import type { Claim, Committee, DecisionRef, Manifest, NodeId } from './messages.ts';
@@ -37,7 +37,7 @@ export interface Handover {
 }
 
 /** change-events.ts: the state as last reported, so that each change is reported once. */
-export interface ToldState {
+export interface ReportedState {
   phase: ChainView['phase'] | null;
   endReason: ChainView['endReason'];
   assignment: Assignment | null;
@@ -50,7 +50,7 @@ export interface ToldState {
   readonly silentSinceMs: Map<NodeId, number>;
   /** Null before the first complete chain, so that a late joiner does not report earlier losses. */
   down: ReadonlySet<NodeId> | null;
-  readonly orders: Set<string>;
+  readonly commands: Set<string>;
   handovers: number;
   readonly open: Set<Handover>;
   /** By shard: its previous owner, and the local time of the move. */
@@ -65,7 +65,7 @@ export interface PeerSync {
   readonly unannounced: Set<NodeId>;
   /** True while this node has chosen the peer as a neighbor. Other peers are served as long as they send requests. */
   chosen: boolean;
-  lastHeardMs: number;
+  lastReceivedMs: number;
   lastSentMs: number;
 }
 
@@ -73,16 +73,16 @@ export interface SyncState {
   readonly connected: Set<NodeId>;
   readonly peers: Map<NodeId, PeerSync>;
   /** Outstanding requests by author. The same range is not requested from another peer in the meantime. */
-  readonly asked: Map<NodeId, { seq: number; atMs: number }>;
+  readonly requested: Map<NodeId, { seq: number; atMs: number }>;
   announceAtMs: number;
   idleAtMs: number;
-  neighboursDirty: boolean;
+  neighborsDirty: boolean;
   /** Neighbors that were dialed but stayed silent, each with the time until which it is not chosen again. */
   readonly unreachable: Map<NodeId, number>;
   /** Nodes that requested the log while this node was at its peer limit: since when, and whether a referral was sent. */
   readonly referrals: Map<NodeId, { readonly atMs: number; isSent: boolean }>;
   /** Smoothed time from a request to its entries. */
-  answerMs: number;
+  responseMs: number;
   /** The earliest time for the next round of announcements. */
   nextRoundMs: number;
 }
@@ -94,9 +94,9 @@ export interface ElectionState {
   /** Term of the coordinator or candidate that holds this promise. */
   promisedTerm: number;
   /** Term, number and arrival time of the last heartbeat received. */
-  heardTerm: number;
-  heardHeartbeat: number;
-  heardMs: number;
+  heartbeatTerm: number;
+  lastHeartbeat: number;
+  lastHeartbeatMs: number;
   /** When to campaign next, unless a heartbeat arrives. */
   campaignAtMs: number;
   /** Campaigns since the last heartbeat. Scales the jitter, so that colliding candidates spread out. */
@@ -107,7 +107,7 @@ export interface ElectionState {
   termMax: number;
   votedTerm: number;
   /** The last heartbeat of `heartbeatTerm` that a status report has acknowledged. */
-  echoedHeartbeat: number;
+  ackedHeartbeat: number;
   /** committee.ts: the committee whose members were dialed last, and when to redial missing connections. */
   dialed: { readonly committee: Committee | null; readonly againAtMs: number };
 }
@@ -125,14 +125,14 @@ export interface LeaderState {
   /** Send times of recent heartbeats, by number. */
   readonly heartbeatSentMs: Map<number, number>;
   /** By node: the send time of the last heartbeat that it acknowledged. */
-  readonly echoedMs: Map<NodeId, number>;
+  readonly ackedMs: Map<NodeId, number>;
   /** By node: the arrival time of its last status report that was granted a lease. */
   readonly grantedMs: Map<NodeId, number>;
   /**
    * The number of departed nodes, and the time of the last departure or of this election. Other voters may hold windows
    * of those nodes that have not arrived yet.
    */
-  goneCount: number;
+  departedCount: number;
   lostMs: number;
   /** The number of nodes that have appended `done`, and when the last one did. */
   doneCount: number;
@@ -151,8 +151,8 @@ export interface LeaderState {
   nextReviewMs: number;
   resigned: boolean;
   abort: { reason: NonNullable<ChainView['endReason']>; message: string } | null;
-  judge: 'no' | 'asked' | 'done';
-  judged: { exit: ExitName; message: string } | null;
+  evaluation: 'no' | 'asked' | 'done';
+  verdict: { exit: ExitName; message: string } | null;
   /** forming.ts: how many load nodes have joined, since when, and the shards that do not fit on them (null = not checked). */
   joined: { readonly count: number; readonly sinceMs: number; unplaceable: Assignment['unplaceable'] | null };
   /** The latest heartbeat that measures the lead time before T0 (start-lead.ts). Null while any node is not ready. */
@@ -198,9 +198,9 @@ export interface OwnerState {
   /** The T0 under which load was started. */
   startedT0SwarmMs: number | null;
   /** The T0 that was in force when this node last had contact with a coordinator. */
-  heardT0SwarmMs: number | null;
+  confirmedT0SwarmMs: number | null;
   /** Number of scale commands already forwarded to the workers. */
-  scalesKnown: number;
+  scalesForwarded: number;
   /** Number of the last closed window. */
   windowLast: number;
   nextReportMs: number;
@@ -208,7 +208,7 @@ export interface OwnerState {
   lastWindowAfter: number;
   doneWritten: boolean;
   teardownFailures: number;
-  lapsed: boolean;
+  isLeaseExpired: boolean;
 }
 
 /** windows.ts: the state that window delivery (node/delivery) has reported. */
@@ -245,7 +245,7 @@ export interface NodeState {
   /** The runtime must send a tick by this time. */
   wakeAtMs: number;
   readonly log: LogState;
-  readonly facts: Facts;
+  readonly facts: LogFacts;
   readonly sync: SyncState;
   readonly election: ElectionState;
   readonly owner: OwnerState;
@@ -263,7 +263,7 @@ export interface NodeState {
   assignment: Assignment | null;
   /** Key of the decision for which the assignment was last computed from `assignmentState`. */
   assignmentFor: string;
-  fold: AssignmentFold | null;
+  assignmentState: AssignmentState | null;
   /** Replaces the function in chain.ts with an equivalent one. Simulated nodes use it to share results. */
   assignmentOf?: typeof assignmentOf;
 
@@ -271,9 +271,9 @@ export interface NodeState {
   planRequestedHash: string;
   planFailed: string | null;
   /** Why load cannot start although all shards are claimed, such as missing scouts. */
-  hold: string | null;
+  startBlocker: string | null;
   /** Whether an injected fault is still active. A node is not done until it has reported how its faults ended. */
-  isBreaking: boolean;
+  hasActiveFault: boolean;
   readonly bootedMs: number;
   manifestSeenMs: number;
   drainingSinceMs: number;
@@ -291,16 +291,16 @@ export interface NodeState {
   exitAs: { exit: ExitName; message: string } | null;
   exited: boolean;
   readonly refused: Map<string, number>;
-  readonly told: ToldState;
+  readonly reported: ReportedState;
 }
 
 export const swarmNow = (state: NodeState): number => state.nowMs + state.clock.offsetMs;
 
 /** Returns the operator's commands for this run, in log order. */
-export function ordersOf(state: NodeState, runId: string): { stop: 'no' | 'drain' | 'now'; scales: ScaleOrder[] } {
+export function operatorCommandsOf(state: NodeState, runId: string): { stop: 'no' | 'drain' | 'now'; scales: ScaleCommand[] } {
   let stop = 'no' as 'no' | 'drain' | 'now';
-  const scales: ScaleOrder[] = [];
-  for (const { signed } of state.facts.orders) {
+  const scales: ScaleCommand[] = [];
+  for (const { signed } of state.facts.commands) {
     const order = signed.order;
     if (order.order === 'manifest' || order.runId !== runId) continue;
     if (order.order === 'stop') stop = order.mode === 'now' || stop === 'now' ? 'now' : 'drain';
@@ -311,12 +311,12 @@ export function ordersOf(state: NodeState, runId: string): { stop: 'no' | 'drain
 
 /** Returns the manifest that the first roster will use: the first one in log order. */
 export function firstManifest(state: NodeState): { ref: DecisionRef; manifest: Manifest } | null {
-  for (const { entry, signed } of state.facts.orders) {
+  for (const { entry, signed } of state.facts.commands) {
     if (signed.order.order === 'manifest') return { ref: { author: entry.author, seq: entry.seq }, manifest: signed.order.manifest };
   }
   return null;
 }
 
-export function countRefused(state: NodeState, what: string): void {
+export function countRejected(state: NodeState, what: string): void {
   state.refused.set(what, (state.refused.get(what) ?? 0) + 1);
 }

@@ -3,15 +3,15 @@
 // enforce it even while this process is paused. A lease is renewed only if the node has the coordinator's last
 // decision.
 
-import { observe } from './clock.ts';
+import { addClockSample } from './clock.ts';
 import { isLargeSwarm } from './config.ts';
-import { heardHeartbeat } from './election.ts';
+import { acceptHeartbeat } from './election.ts';
 import type { Effects } from './events.ts';
 import { refKey } from './facts.ts';
 import { isActingLeader, isLeading } from './leader.ts';
 import type { DecisionRef, Heartbeat, Message, NodeId } from './messages.ts';
-import { countRefused, type NodeState } from './state.ts';
-import { askAuthor } from './sync.ts';
+import { countRejected, type NodeState } from './state.ts';
+import { requestFromAuthor } from './sync.ts';
 
 /** A grant is passed to the workers only if it advanced by this much, so about once per heartbeat instead of once per event. */
 const GRANT_STEP_MS = 400;
@@ -26,7 +26,7 @@ const sameRef = (a: DecisionRef | null, b: DecisionRef | null): boolean =>
  * Returns whether to take extra clock samples. The swarm is idle between the start decision and T0, and nodes start
  * only as simultaneously as their clocks agree.
  */
-function isSettingClock({ chain, clock, config, nowMs }: NodeState): boolean {
+function isSyncingClock({ chain, clock, config, nowMs }: NodeState): boolean {
   // A large swarm took many samples while it formed, and extra reports from every node would delay them all.
   if (isLargeSwarm(config) || chain.phase !== 'running' || chain.t0SwarmMs === null) return false;
   return nowMs + clock.offsetMs < chain.t0SwarmMs && clock.errorMs > CLOCK_ERROR_MS_ENOUGH;
@@ -45,9 +45,9 @@ const isMember = ({ chain, config }: NodeState): boolean => chain.roster.has(con
 
 function sendStatusReport(state: NodeState, effects: Effects, to: NodeId, term: number): void {
   const { owner, election, nowMs } = state;
-  owner.nextReportMs = nowMs + (isSettingClock(state) ? clockReportMs(state) : reportPeriodMs(state));
-  const heartbeat = election.heardTerm === term ? election.heardHeartbeat : 0;
-  election.echoedHeartbeat = heartbeat;
+  owner.nextReportMs = nowMs + (isSyncingClock(state) ? clockReportMs(state) : reportPeriodMs(state));
+  const heartbeat = election.heartbeatTerm === term ? election.lastHeartbeat : 0;
+  election.ackedHeartbeat = heartbeat;
   effects.send.push({ to, message: { type: 'status-report', term, heartbeat, sentMs: nowMs } });
 }
 
@@ -55,31 +55,31 @@ function extendGrant(state: NodeState, effects: Effects, untilMs: number): void 
   const { owner } = state;
   if (untilMs < owner.grantUntilMs + GRANT_STEP_MS || untilMs <= state.nowMs) return;
   owner.grantUntilMs = untilMs;
-  owner.lapsed = false;
+  owner.isLeaseExpired = false;
   if (state.config.role === 'load') effects.start.push({ what: 'grant', untilMs });
 }
 
 export function onStatusAck(state: NodeState, effects: Effects, from: NodeId, ack: Extract<Message, { type: 'status-ack' }>): void {
   const { owner, coordinator, nowMs, config } = state;
   if (coordinator === null || coordinator.node !== from || coordinator.term !== ack.term || ack.reportSentMs > nowMs) return;
-  const isNews = ack.term > state.election.heardTerm || ack.heartbeat > state.election.heardHeartbeat;
-  if (!heardHeartbeat(state, ack.term, ack.heartbeat)) return;
-  observe(state.clock, ack.term, ack.reportSentMs, nowMs, ack.swarmMs);
+  const isNewHeartbeat = ack.term > state.election.heartbeatTerm || ack.heartbeat > state.election.lastHeartbeat;
+  if (!acceptHeartbeat(state, ack.term, ack.heartbeat)) return;
+  addClockSample(state.clock, ack.term, ack.reportSentMs, nowMs, ack.swarmMs);
   const upToDate = state.chainComplete && sameRef(ack.decision, state.chain.tip);
   if (ack.granted && upToDate) {
     extendGrant(state, effects, ack.reportSentMs + config.timing.ownerLeaseMs);
-    owner.isSettled ||= ack.settled && !owner.lapsed;
+    owner.isSettled ||= ack.settled && !owner.isLeaseExpired;
   }
   const isLarge = isLargeSwarm(config);
   // Gossip may have overtaken the acknowledgment. Requesting an entry that does not exist yet would delay the real
   // request for it.
   const isBehind = !state.chainComplete || (ack.decision !== null && !state.facts.decisions.has(refKey(ack.decision)));
   // Gossip is usually about to deliver the decision. If all nodes requested it, the coordinator would send it to each one.
-  if (isBehind && (owner.wasBehind || !isLarge)) askAuthor(state, effects, from);
+  if (isBehind && (owner.wasBehind || !isLarge)) requestFromAuthor(state, effects, from);
   owner.wasBehind = isBehind;
   // The acknowledgment names a heartbeat that did not arrive. A voter's report renews the coordinator's lease, so it
   // must not wait.
-  if (isNews && (!isLarge || state.chain.voters.has(config.self))) owner.nextReportMs = nowMs;
+  if (isNewHeartbeat && (!isLarge || state.chain.voters.has(config.self))) owner.nextReportMs = nowMs;
   else if (!isLarge && isMember(state) && (!ack.granted || !upToDate))
     owner.nextReportMs = Math.min(owner.nextReportMs, nowMs + config.timing.syncMs);
 }
@@ -114,8 +114,8 @@ export function onHeartbeat(state: NodeState, effects: Effects, from: NodeId, { 
   // A voter that missed an election compares logs with the sender immediately, instead of at the next idle round.
   if (isDirect && term > (coordinator?.term ?? 0)) effects.send.push({ to: from, message: { type: 'want', after: {}, full: true } });
   // Accept heartbeats only from the coordinator that the log's votes elected, whatever term another node claims.
-  if (coordinator?.node !== from || coordinator.term !== term) return countRefused(state, 'heartbeat-of-no-coordinator');
-  if (!heardHeartbeat(state, term, heartbeat) || heartbeat <= election.echoedHeartbeat) return;
+  if (coordinator?.node !== from || coordinator.term !== term) return countRejected(state, 'heartbeat-of-no-coordinator');
+  if (!acceptHeartbeat(state, term, heartbeat) || heartbeat <= election.ackedHeartbeat) return;
   const { ownerLeaseMs, statusReportMs } = config.timing;
   const isRenewalOverdue = isMember(state) && owner.grantUntilMs - nowMs < ownerLeaseMs - statusReportMs * 2;
   if (isDirect || !isLargeSwarm(config)) reportStatusNow(state);
@@ -125,7 +125,7 @@ export function onHeartbeat(state: NodeState, effects: Effects, from: NodeId, { 
 /** Sends a status report when due, or renews an acting coordinator's owner lease. Returns the time of the next wakeup. */
 export function statusReportTick(state: NodeState, effects: Effects): number {
   const { owner, coordinator, config } = state;
-  const lapseMs = owner.lapsed ? Number.POSITIVE_INFINITY : owner.grantUntilMs;
+  const lapseMs = owner.isLeaseExpired ? Number.POSITIVE_INFINITY : owner.grantUntilMs;
   if (isLeading(state)) {
     grantSelf(state, effects);
     return lapseMs;

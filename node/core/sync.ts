@@ -8,7 +8,7 @@
 // to other nodes instead of sending them the log (peer exchange).
 
 import { hashString } from '../base/rng.ts';
-import { BOUNDS } from './config.ts';
+import { CORE_LIMITS } from './config.ts';
 import type { Effects } from './events.ts';
 import { entryAt, heldSeq } from './log.ts';
 import type { Entry, Message, NodeId } from './messages.ts';
@@ -18,18 +18,18 @@ import type { NodeState, PeerSync, SyncState } from './state.ts';
  * A requested range is not requested from another peer for this long. If it were shorter than a busy machine's response
  * time, everything would arrive twice.
  */
-const ASK_AGAIN_MS = 1500;
+const REQUEST_RETRY_MS = 1500;
 /**
  * Slow responses mean overloaded peers, which retries and frequent rounds would slow further. Both intervals therefore
  * follow the measured response time, up to this limit.
  */
-const ANSWER_MS_MAX = 2000;
+const RESPONSE_MS_MAX = 2000;
 /** A node with this many peers refers further ones to other nodes, so that a seed does not send the log to every joiner. */
-const PEERS_MAX = BOUNDS.neighboursMax * 3;
+const PEERS_MAX = CORE_LIMITS.neighborsMax * 3;
 /** A node with more connections than this is a seed or a voter, and leaves the greeting to the nodes that dial it. */
 const CONNECTED_GREETING_MAX = PEERS_MAX * 2;
 /** Maximum number of peers that receive an announcement per round. The others wait for the next round, which limits the message rate. */
-const TOLD_PER_ROUND_MAX = BOUNDS.neighboursMax * 2;
+const ANNOUNCEMENTS_PER_ROUND_MAX = CORE_LIMITS.neighborsMax * 2;
 /**
  * Each group of this many authors adds one sync period between rounds, up to ROUND_PERIODS_MAX. In a large swarm every
  * round has updates, and a message costs far more than an entry in it.
@@ -48,23 +48,23 @@ const FORGET_PERIODS = 4;
 const UNREACHABLE_PERIODS = 2;
 const TRY_AGAIN_PERIODS = 12;
 
-export const createSync = (): SyncState => ({
+export const createSyncState = (): SyncState => ({
   connected: new Set(),
   peers: new Map(),
-  asked: new Map(),
+  requested: new Map(),
   announceAtMs: Number.POSITIVE_INFINITY,
   idleAtMs: 0,
-  neighboursDirty: true,
+  neighborsDirty: true,
   unreachable: new Map(),
   referrals: new Map(),
-  answerMs: 0,
+  responseMs: 0,
   nextRoundMs: 0,
 });
 
 function peerOf(state: NodeState, peer: NodeId): PeerSync {
   let sync = state.sync.peers.get(peer);
   if (sync === undefined) {
-    sync = { known: new Map(), unannounced: new Set(), chosen: false, lastHeardMs: state.nowMs, lastSentMs: Number.NEGATIVE_INFINITY };
+    sync = { known: new Map(), unannounced: new Set(), chosen: false, lastReceivedMs: state.nowMs, lastSentMs: Number.NEGATIVE_INFINITY };
     state.sync.peers.set(peer, sync);
   }
   return sync;
@@ -114,17 +114,18 @@ function candidates(state: NodeState): NodeId[] {
  * Chooses the ring successor, then the current neighbors, then the top of the ranking. Every change costs a connection,
  * so only the successor displaces a neighbor.
  */
-function chooseNeighbours(state: NodeState, others: readonly NodeId[]): Set<NodeId> {
+function chooseNeighbors(state: NodeState, others: readonly NodeId[]): Set<NodeId> {
   const self = state.config.self;
   const successor = others.find((node) => node > self) ?? others[0];
   const chosen = new Set<NodeId>(successor === undefined ? [] : [successor]);
-  const there = new Set(others);
-  for (const [peer, sync] of state.sync.peers) if (sync.chosen && there.has(peer) && chosen.size < BOUNDS.neighboursMax) chosen.add(peer);
-  if (chosen.size >= BOUNDS.neighboursMax) return chosen;
+  const available = new Set(others);
+  for (const [peer, sync] of state.sync.peers)
+    if (sync.chosen && available.has(peer) && chosen.size < CORE_LIMITS.neighborsMax) chosen.add(peer);
+  if (chosen.size >= CORE_LIMITS.neighborsMax) return chosen;
   const seed = hashString(self);
   const ranked = others.map((node) => ({ node, rank: hashString(node, seed) })).sort((a, b) => a.rank - b.rank);
   for (const { node } of ranked) {
-    if (chosen.size >= BOUNDS.neighboursMax) break;
+    if (chosen.size >= CORE_LIMITS.neighborsMax) break;
     chosen.add(node);
   }
   return chosen;
@@ -139,16 +140,16 @@ function canChooseLater(state: NodeState): boolean {
   if (expected > SMALL_SWARM && isGathering && sync.peers.size > 0) return true;
   let live = 0;
   for (const [peer, { chosen }] of sync.peers) if (chosen && !facts.byes.has(peer) && !chain.down.has(peer)) live += 1;
-  return live >= BOUNDS.neighboursMax;
+  return live >= CORE_LIMITS.neighborsMax;
 }
 
 function dial(state: NodeState, effects: Effects, peer: NodeId): void {
   effects.dial.push({ peer, addresses: state.facts.hellos.get(peer)?.body.addresses ?? [], connect: true });
 }
 
-function refreshNeighbours(state: NodeState, effects: Effects): void {
-  state.sync.neighboursDirty = false;
-  const chosen = chooseNeighbours(state, candidates(state));
+function refreshNeighbors(state: NodeState, effects: Effects): void {
+  state.sync.neighborsDirty = false;
+  const chosen = chooseNeighbors(state, candidates(state));
   for (const [peer, sync] of state.sync.peers) sync.chosen = chosen.has(peer);
   for (const peer of chosen) {
     const known = state.sync.peers.has(peer);
@@ -162,19 +163,19 @@ function refreshNeighbours(state: NodeState, effects: Effects): void {
 function replace(state: NodeState, peer: NodeId): void {
   state.sync.unreachable.set(peer, state.nowMs + state.config.timing.syncIdleMs * TRY_AGAIN_PERIODS);
   state.sync.peers.delete(peer);
-  state.sync.neighboursDirty = true;
+  state.sync.neighborsDirty = true;
 }
 
 export function peerUp(state: NodeState, effects: Effects, peer: NodeId): void {
   state.sync.connected.add(peer);
-  if (state.sync.unreachable.delete(peer)) state.sync.neighboursDirty = true;
+  if (state.sync.unreachable.delete(peer)) state.sync.neighborsDirty = true;
   // One digest shows whether there is anything to exchange with an inbound peer or a seed. A peer whose hello is
   // unknown may belong to a partition whose nodes, like ours, already have enough neighbors. Without a greeting now,
   // the two partitions would never merge.
-  const isStranger = !state.facts.hellos.has(peer);
+  const isUnknownPeer = !state.facts.hellos.has(peer);
   const sync = state.sync.peers.get(peer);
   if (sync !== undefined) announce(state, effects, peer, sync, false);
-  else if (state.sync.peers.size < BOUNDS.neighboursMax || isStranger) {
+  else if (state.sync.peers.size < CORE_LIMITS.neighborsMax || isUnknownPeer) {
     if (state.sync.connected.size <= CONNECTED_GREETING_MAX) greet(state, effects, peer);
   }
 }
@@ -183,17 +184,18 @@ export function peerDown(state: NodeState, peer: NodeId): void {
   state.sync.connected.delete(peer);
   state.sync.referrals.delete(peer);
   state.sync.peers.delete(peer);
-  state.sync.neighboursDirty = true;
+  state.sync.neighborsDirty = true;
 }
 
 /** Returns whether the response to a request is still expected. */
-const isAwaited = ({ sync, nowMs }: NodeState, askedAtMs: number): boolean => nowMs - askedAtMs < Math.max(ASK_AGAIN_MS, 4 * sync.answerMs);
+const isAwaited = ({ sync, nowMs }: NodeState, requestedAtMs: number): boolean =>
+  nowMs - requestedAtMs < Math.max(REQUEST_RETRY_MS, 4 * sync.responseMs);
 
 /**
  * Requests from `peer` all entries that it is known to hold, that are missing here, and that are not already requested.
  * Returns whether a request was sent.
  */
-function ask(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSync, full: boolean): boolean {
+function requestMissing(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSync, full: boolean): boolean {
   if (sync.known.size === 0 && !full) return false;
   const after = emptyVector();
   let any = full;
@@ -204,12 +206,12 @@ function ask(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSync, f
       sync.known.delete(author);
       continue;
     }
-    const asked = state.sync.asked.get(author);
+    const requested = state.sync.requested.get(author);
     // Do not request in-flight entries again, even if more have been written since.
-    const comingSeq = asked !== undefined && isAwaited(state, asked.atMs) ? asked.seq : 0;
-    if (comingSeq >= seq) continue;
-    state.sync.asked.set(author, { seq, atMs: state.nowMs });
-    after[author] = Math.max(held, comingSeq);
+    const inFlightSeq = requested !== undefined && isAwaited(state, requested.atMs) ? requested.seq : 0;
+    if (inFlightSeq >= seq) continue;
+    state.sync.requested.set(author, { seq, atMs: state.nowMs });
+    after[author] = Math.max(held, inFlightSeq);
     any = true;
   }
   if (any) effects.send.push({ to: peer, message: { type: 'want', after, full } });
@@ -217,11 +219,11 @@ function ask(state: NodeState, effects: Effects, peer: NodeId, sync: PeerSync, f
 }
 
 /** Requests an author's newer entries directly from that author, unless they were just requested. */
-export function askAuthor(state: NodeState, effects: Effects, author: NodeId): void {
+export function requestFromAuthor(state: NodeState, effects: Effects, author: NodeId): void {
   const held = heldSeq(state.log, author);
-  const asked = state.sync.asked.get(author);
-  if (asked !== undefined && asked.seq > held && isAwaited(state, asked.atMs)) return;
-  state.sync.asked.set(author, { seq: held + 1, atMs: state.nowMs });
+  const requested = state.sync.requested.get(author);
+  if (requested !== undefined && requested.seq > held && isAwaited(state, requested.atMs)) return;
+  state.sync.requested.set(author, { seq: held + 1, atMs: state.nowMs });
   effects.send.push({ to: author, message: { type: 'want', after: { [author]: held }, full: false } });
 }
 
@@ -238,15 +240,15 @@ function refer(state: NodeState, effects: Effects, peer: NodeId): void {
     const first = entryAt(state.log, node, 1);
     if (node !== peer && first?.kind === 'hello' && first.body.addresses.length > 0 && !isGone(state, node)) hellos.push(first);
   }
-  const recent = hellos.slice(-Math.max(BOUNDS.neighboursMax, hellos.length >> 1));
+  const recent = hellos.slice(-Math.max(CORE_LIMITS.neighborsMax, hellos.length >> 1));
   const entries = sample(state, recent);
   if (entries.length > 0) effects.send.push({ to: peer, message: { type: 'entries', entries } });
 }
 
 /** Removes as many random items as a node has neighbors, and returns them. */
 function sample<T>(state: NodeState, items: T[]): T[] {
-  if (items.length <= BOUNDS.neighboursMax) return items.splice(0);
-  return Array.from({ length: BOUNDS.neighboursMax }).flatMap(() => items.splice(Math.floor(state.rng.float() * items.length), 1));
+  if (items.length <= CORE_LIMITS.neighborsMax) return items.splice(0);
+  return Array.from({ length: CORE_LIMITS.neighborsMax }).flatMap(() => items.splice(Math.floor(state.rng.float() * items.length), 1));
 }
 
 /**
@@ -259,19 +261,19 @@ function admit(state: NodeState, effects: Effects, peer: NodeId): boolean {
   if (peers.has(peer) || peers.size < PEERS_MAX) return true;
   const referral = referrals.get(peer);
   if (referral !== undefined) return state.nowMs - referral.atMs >= state.config.timing.syncIdleMs;
-  if (referrals.size >= BOUNDS.authorsMax) referrals.clear();
+  if (referrals.size >= CORE_LIMITS.authorsMax) referrals.clear();
   referrals.set(peer, { atMs: state.nowMs, isSent: false });
   // The referral is sent after the joiner's hello arrives. When many nodes join together, the hellos of the others have
   // arrived by then.
   if (state.facts.hellos.has(peer)) refer(state, effects, peer);
-  else askAuthor(state, effects, peer);
+  else requestFromAuthor(state, effects, peer);
   return false;
 }
 
 function onHave(state: NodeState, effects: Effects, from: NodeId, message: Extract<Message, { type: 'have' }>): void {
   if (!admit(state, effects, from)) return;
   const sync = peerOf(state, from);
-  sync.lastHeardMs = state.nowMs;
+  sync.lastReceivedMs = state.nowMs;
   if (message.full) sync.known.clear();
   const authors = Object.keys(message.have);
   for (const author of authors) {
@@ -282,10 +284,10 @@ function onHave(state: NodeState, effects: Effects, from: NodeId, message: Extra
   }
   const quiet = authors.length === 0;
   const differs = message.digest !== state.log.digest;
-  const hasAsked = ask(state, effects, from, sync, differs && quiet && !message.full);
+  const hasRequested = requestMissing(state, effects, from, sync, differs && quiet && !message.full);
   // An idle digest is acknowledged with an empty request. Otherwise a node whose neighbors have no updates would
   // consider itself cut off and turn to the seed.
-  if (!hasAsked && quiet && !sync.chosen) effects.send.push({ to: from, message: { type: 'want', after: {}, full: false } });
+  if (!hasRequested && quiet && !sync.chosen) effects.send.push({ to: from, message: { type: 'want', after: {}, full: false } });
   if (!message.full || !differs) return;
   // The peer sent its full vector, so announce every author for which it is behind.
   for (const [author, entries] of state.log.authors) if ((message.have[author] ?? 0) < entries.length) sync.unannounced.add(author);
@@ -296,12 +298,12 @@ function onWant(state: NodeState, effects: Effects, from: NodeId, message: Extra
   // A request for specific authors is served without making the sender a peer, because every node may send one to the
   // coordinator.
   const sync = message.full && admit(state, effects, from) ? peerOf(state, from) : state.sync.peers.get(from);
-  if (sync !== undefined) sync.lastHeardMs = state.nowMs;
+  if (sync !== undefined) sync.lastReceivedMs = state.nowMs;
   if (sync !== undefined && message.full) announce(state, effects, from, sync, true);
   const entries: Entry[] = [];
   for (const [author, after] of Object.entries(message.after)) {
     const held = state.log.authors.get(author) ?? [];
-    for (let index = Math.max(0, after); index < held.length && entries.length < BOUNDS.entriesPerMessageMax; index++) {
+    for (let index = Math.max(0, after); index < held.length && entries.length < CORE_LIMITS.entriesPerMessageMax; index++) {
       const entry = held[index];
       if (entry !== undefined) entries.push(entry);
     }
@@ -324,31 +326,31 @@ export function onSyncMessage(
  * After a batch with `newCount` new entries, requests what the message limit cut off. A batch without new entries
  * triggers no request, because the same entries would be returned and rejected in a tight loop (as with a forked log).
  */
-export function askMore(state: NodeState, effects: Effects, from: NodeId, news: number, received: number): void {
+export function requestMore(state: NodeState, effects: Effects, from: NodeId, newCount: number, received: number): void {
   const sync = state.sync.peers.get(from);
   if (sync === undefined) return refer(state, effects, from);
-  if (news === 0) return;
-  const isCutShort = received >= BOUNDS.entriesPerMessageMax;
-  let answerMs = ANSWER_MS_MAX;
-  let isAnswer = false;
-  for (const [author, { seq, atMs }] of state.sync.asked) {
+  if (newCount === 0) return;
+  const isCutShort = received >= CORE_LIMITS.entriesPerMessageMax;
+  let responseMs = RESPONSE_MS_MAX;
+  let isResponse = false;
+  for (const [author, { seq, atMs }] of state.sync.requested) {
     const held = heldSeq(state.log, author);
-    if (held >= seq) [answerMs, isAnswer] = [Math.min(answerMs, state.nowMs - atMs), true];
-    if (held >= seq || (isCutShort && (sync.known.get(author) ?? 0) > held)) state.sync.asked.delete(author);
+    if (held >= seq) [responseMs, isResponse] = [Math.min(responseMs, state.nowMs - atMs), true];
+    if (held >= seq || (isCutShort && (sync.known.get(author) ?? 0) > held)) state.sync.requested.delete(author);
   }
-  if (isAnswer) state.sync.answerMs += (answerMs - state.sync.answerMs) / 4;
-  ask(state, effects, from, sync, false);
+  if (isResponse) state.sync.responseMs += (responseMs - state.sync.responseMs) / 4;
+  requestMissing(state, effects, from, sync, false);
 }
 
 /** Announces updates to peers, starting with those that have waited longest. */
-function tellNews(state: NodeState, effects: Effects): void {
+function announceUpdates(state: NodeState, effects: Effects): void {
   const { sync, nowMs, config } = state;
   let waiting = [...sync.peers].filter(([, peerSync]) => peerSync.unannounced.size > 0);
   const periods = Math.min(ROUND_PERIODS_MAX, Math.ceil(state.log.authors.size / AUTHORS_PER_PERIOD));
   const roundMs = config.timing.syncMs * Math.max(1, periods);
-  sync.nextRoundMs = nowMs + (periods > 1 && sync.answerMs > roundMs ? 2 * sync.answerMs : roundMs);
-  if (waiting.length > TOLD_PER_ROUND_MAX) {
-    waiting = waiting.sort(([, a], [, b]) => a.lastSentMs - b.lastSentMs).slice(0, TOLD_PER_ROUND_MAX);
+  sync.nextRoundMs = nowMs + (periods > 1 && sync.responseMs > roundMs ? 2 * sync.responseMs : roundMs);
+  if (waiting.length > ANNOUNCEMENTS_PER_ROUND_MAX) {
+    waiting = waiting.sort(([, a], [, b]) => a.lastSentMs - b.lastSentMs).slice(0, ANNOUNCEMENTS_PER_ROUND_MAX);
     sync.announceAtMs = sync.nextRoundMs;
   }
   for (const [peer, peerSync] of waiting) announce(state, effects, peer, peerSync, false);
@@ -369,32 +371,32 @@ export function syncTick(state: NodeState, effects: Effects): number {
   const { sync, nowMs, config } = state;
   if (sync.announceAtMs <= nowMs) {
     sync.announceAtMs = Number.POSITIVE_INFINITY;
-    if (sync.neighboursDirty && !canChooseLater(state)) refreshNeighbours(state, effects);
-    tellNews(state, effects);
+    if (sync.neighborsDirty && !canChooseLater(state)) refreshNeighbors(state, effects);
+    announceUpdates(state, effects);
   }
   if (sync.idleAtMs <= nowMs) {
     sync.idleAtMs = nowMs + config.timing.syncIdleMs;
-    if (sync.neighboursDirty) refreshNeighbours(state, effects);
+    if (sync.neighborsDirty) refreshNeighbors(state, effects);
     const recentMs = config.timing.syncIdleMs * UNREACHABLE_PERIODS;
-    const isHeard = [...sync.peers].some(
-      ([peer, { chosen, lastHeardMs }]) => chosen && sync.connected.has(peer) && nowMs - lastHeardMs < recentMs,
+    const hasLiveNeighbor = [...sync.peers].some(
+      ([peer, { chosen, lastReceivedMs }]) => chosen && sync.connected.has(peer) && nowMs - lastReceivedMs < recentMs,
     );
-    if (!isHeard) greetConnected(state, effects);
+    if (!hasLiveNeighbor) greetConnected(state, effects);
     for (const [peer, peerSync] of sync.peers) {
-      const silentMs = nowMs - peerSync.lastHeardMs;
+      const silentMs = nowMs - peerSync.lastReceivedMs;
       if (!peerSync.chosen && silentMs > config.timing.syncIdleMs * FORGET_PERIODS) sync.peers.delete(peer);
       // Only the choosing side sends idle digests, unless no neighbor responds. Otherwise a seed's traffic would grow
       // with the swarm.
-      else if ((peerSync.chosen || !isHeard) && nowMs - peerSync.lastSentMs >= config.timing.syncIdleMs / 2)
+      else if ((peerSync.chosen || !hasLiveNeighbor) && nowMs - peerSync.lastSentMs >= config.timing.syncIdleMs / 2)
         announce(state, effects, peer, peerSync, false);
       if (peerSync.chosen && !sync.connected.has(peer)) {
         dial(state, effects, peer);
         if (silentMs > recentMs) replace(state, peer);
       }
       // A request to a disconnected peer would block the same request to a live one.
-      if (sync.connected.has(peer)) ask(state, effects, peer, peerSync, false);
+      if (sync.connected.has(peer)) requestMissing(state, effects, peer, peerSync, false);
     }
-    if (sync.neighboursDirty) refreshNeighbours(state, effects);
+    if (sync.neighborsDirty) refreshNeighbors(state, effects);
   }
   return Math.min(sync.announceAtMs, sync.idleAtMs);
 }

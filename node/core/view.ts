@@ -15,7 +15,7 @@ export function coordinatorSilentMs(state: NodeState, nowMs: number): number {
   const { chain, election, config } = state;
   if (chain.phase === 'forming' || chain.phase === 'sealed' || isActing(state, nowMs)) return 0;
   // A former coordinator received no heartbeats, but it had a majority until one lease before it lost contact.
-  const silentMs = nowMs - Math.max(election.heardMs, state.bootedMs, state.orphanSinceMs - config.timing.leaseMs);
+  const silentMs = nowMs - Math.max(election.lastHeartbeatMs, state.bootedMs, state.orphanSinceMs - config.timing.leaseMs);
   return silentMs < config.timing.leaseMs ? 0 : silentMs;
 }
 
@@ -121,7 +121,7 @@ export function viewDigest(state: NodeState): string {
     [...facts.done].map(([node, done]) => `${node}:${done.windowLast}`).sort(),
     [...facts.leaving].sort(),
     [...facts.byes].sort(),
-    facts.orders.map(({ entry }) => entry.hash),
+    facts.commands.map(({ entry }) => entry.hash),
     facts.ignored,
   ]);
 }

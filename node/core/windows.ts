@@ -3,7 +3,7 @@
 
 import { contiguousUpTo, createNumberSet, highestNumber, holesUpTo } from '../base/number-set.ts';
 import type { HeldWindows, MissingWindows } from './events.ts';
-import { goneNodes } from './leader.ts';
+import { departedNodes } from './leader.ts';
 import type { NodeId } from './messages.ts';
 import type { LeaderState, NodeState, WindowsState } from './state.ts';
 
@@ -11,7 +11,7 @@ const WINDOW_MS = 1000;
 /** Within this many heartbeats, every responsive voter has reported its batches to the coordinator. */
 const GATHER_HEARTBEATS = 3;
 
-export const createWindows = (): WindowsState => ({
+export const createWindowsState = (): WindowsState => ({
   held: new Map(),
   isCaughtUp: true,
   behindSinceMs: Number.POSITIVE_INFINITY,
@@ -40,7 +40,7 @@ export function onWindowsHeld(state: NodeState, { held, isCaughtUp, handedOverTo
 }
 
 /** Returns the windows of `node` that this node lacks. `last` is the number of its last window, or null if unknown. */
-export function missingOf({ windows }: NodeState, node: NodeId, last: number | null): MissingWindows[] {
+export function missingWindowsOf({ windows }: NodeState, node: NodeId, last: number | null): MissingWindows[] {
   const held = windows.held.get(node) ?? createNumberSet();
   const holes = holesUpTo(held, last ?? highestNumber(held)).map((hole) => ({ node, from: hole.first, to: hole.last }));
   return last === null ? [...holes, { node, from: highestNumber(held) + 1, to: null }] : holes;
@@ -49,14 +49,14 @@ export function missingOf({ windows }: NodeState, node: NodeId, last: number | n
 /** Records when a node last finished or departed, because its windows may still be in transit from it or from other voters. */
 export function noteDepartures(state: NodeState, leader: LeaderState): void {
   if (state.facts.done.size !== leader.doneCount) [leader.doneCount, leader.doneMs] = [state.facts.done.size, state.nowMs];
-  const count = goneNodes(state).size;
-  if (count === leader.goneCount) return;
-  leader.goneCount = count;
+  const count = departedNodes(state).size;
+  if (count === leader.departedCount) return;
+  leader.departedCount = count;
   leader.lostMs = state.nowMs;
 }
 
 /** Returns the windows that will never arrive, or null while some still may. */
-export function windowsMissing(state: NodeState, leader: LeaderState): MissingWindows[] | null {
+export function finalMissingWindows(state: NodeState, leader: LeaderState): MissingWindows[] | null {
   const { flushMs, stopMs } = state.config.timing;
   const waitMs = (state.plan?.gracefulStopMs ?? 0) + stopMs + flushMs;
   // The drain deadline spans terms. A new coordinator, and a node that finishes late, still get half of the flush time.
@@ -66,12 +66,12 @@ export function windowsMissing(state: NodeState, leader: LeaderState): MissingWi
   const missing: MissingWindows[] = [];
   for (const { node, role } of state.chain.roster.values()) {
     if (role === 'witness') continue;
-    const gaps = missingOf(state, node, state.facts.done.get(node)?.windowLast ?? null);
+    const gaps = missingWindowsOf(state, node, state.facts.done.get(node)?.windowLast ?? null);
     const isGone = state.chain.down.has(node) || state.facts.byes.has(node);
     if (gaps.length > 0 && !late && !(isGone && isGathered)) return null;
     missing.push(...gaps);
   }
-  return [...missing, ...strandedNodes(state).flatMap((node) => missingOf(state, node, null))];
+  return [...missing, ...strandedNodes(state).flatMap((node) => missingWindowsOf(state, node, null))];
 }
 
 /** Returns the joiners that only a deposed coordinator admitted. They claimed load under a void decision, and are not waited for. */

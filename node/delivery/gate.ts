@@ -17,9 +17,9 @@ const NON_MEMBER = 'delivery-of-a-non-member';
 const OVER_LIMIT = 'delivery-over-limit';
 
 /** One token bucket per member. */
-export type Gate = Map<NodeId, TokenBucket>;
+export type DeliveryGate = Map<NodeId, TokenBucket>;
 
-export interface Arrival {
+export interface DeliveryArrival {
   readonly from: NodeId;
   /** From the sender's hello, or null if the log has none. The log limits the number of members. */
   readonly role: NodeRole | null;
@@ -28,7 +28,12 @@ export interface Arrival {
 }
 
 /** Returns the reason for dropping the message, or null if it may pass. */
-export function checkArrival(gate: Gate, view: DeliveryView, { from, role, type, bytes }: Arrival, nowMs: number): string | null {
+export function checkArrival(
+  gate: DeliveryGate,
+  view: DeliveryView,
+  { from, role, type, bytes }: DeliveryArrival,
+  nowMs: number,
+): string | null {
   if (role === null) return NON_MEMBER;
   const bucket = gate.get(from) ?? new TokenBucket(BYTES_PER_S, BURST_BYTES, nowMs);
   gate.set(from, bucket);
@@ -40,4 +45,4 @@ export function checkArrival(gate: Gate, view: DeliveryView, { from, role, type,
 }
 
 /** Whether the mesh should stop reading the sender's stream for a while, so that a flood is not even decrypted. */
-export const shouldThrottle = (refusal: string): boolean => refusal === NON_MEMBER || refusal === OVER_LIMIT;
+export const shouldThrottle = (reason: string): boolean => reason === NON_MEMBER || reason === OVER_LIMIT;

@@ -7,18 +7,18 @@ import { contiguousUpTo, createNumberSet, hasNumber, holesUpTo } from '../base/n
 import type { NodeId, WindowFrame } from '../core/messages.ts';
 import { CHARGE_BYTES_MIN, charge, chargesOf, storedBytes } from './budget.ts';
 import {
-  type Batch,
-  DELIVERY_BOUNDS,
+  DELIVERY_LIMITS,
   frameBytes,
   groupBytes,
   type NodeWindow,
   splitBySize,
+  type WindowBatch,
   type WindowGroup,
   type WindowsMessage,
 } from './messages.ts';
 import {
   type AckDue,
-  type Author,
+  type AuthorState,
   type Intake,
   isCoordinator,
   isReplica,
@@ -43,7 +43,7 @@ const RANGES_MAX = 256;
 const AUTHOR_CREDIT_BYTES_MAX = 4 * MIB;
 const CREDIT_BYTES_MAX = 16 * MIB;
 const GRANT_MS = 2000;
-const USUAL_WINDOW_BYTES = 11 * 1024;
+const TYPICAL_WINDOW_BYTES = 11 * 1024;
 
 export const createIntake = (): Intake => ({
   authors: new Map(),
@@ -57,11 +57,11 @@ export const createIntake = (): Intake => ({
   grantedBytes: 0,
 });
 
-function authorOf({ intake, nowMs }: ReplicaState, node: NodeId): Author {
+function authorOf({ intake, nowMs }: ReplicaState, node: NodeId): AuthorState {
   const author = intake.authors.get(node) ?? {
     pending: new Set(),
     pendingBytes: 0,
-    windowBytes: USUAL_WINDOW_BYTES,
+    windowBytes: TYPICAL_WINDOW_BYTES,
     allowanceBytes: ALLOWANCE_BYTES_MAX,
     refilledMs: nowMs,
     spentBytes: 0,
@@ -75,13 +75,13 @@ function authorOf({ intake, nowMs }: ReplicaState, node: NodeId): Author {
 
 const chargeOf = (frame: WindowFrame): number => Math.max(CHARGE_BYTES_MIN, frameBytes(frame));
 
-function budgetLeftBytes(state: ReplicaState, node: NodeId, author: Author): number {
+function budgetLeftBytes(state: ReplicaState, node: NodeId, author: AuthorState): number {
   // The log also accounts for what earlier incarnations accepted.
   author.spentBytes = Math.max(author.spentBytes, storedBytes(state, state.config.self, node));
   return state.config.budgetBytes() - author.spentBytes;
 }
 
-function refuseOverBudget(effects: ReplicaEffects, node: NodeId, author: Author, bytes: number): void {
+function rejectOverBudget(effects: ReplicaEffects, node: NodeId, author: AuthorState, bytes: number): void {
   if (effects.refused.length === 0) effects.refused.push('windows-over-budget');
   if (!author.hasExceededBudget) effects.offenses.push({ kind: 'over-budget', node });
   author.hasExceededBudget = true;
@@ -89,13 +89,13 @@ function refuseOverBudget(effects: ReplicaEffects, node: NodeId, author: Author,
 }
 
 /** Returns false if the window must be dropped. */
-function hasRoom(state: ReplicaState, effects: ReplicaEffects, node: NodeId, author: Author, frame: WindowFrame): boolean {
+function hasRoom(state: ReplicaState, effects: ReplicaEffects, node: NodeId, author: AuthorState, frame: WindowFrame): boolean {
   const { intake } = state;
   const held = state.held.get(node) ?? createNumberSet();
   if (hasNumber(held, frame.number) || author.pending.has(frame.number)) return false;
   const bytes = chargeOf(frame);
   if (bytes > budgetLeftBytes(state, node, author)) {
-    refuseOverBudget(effects, node, author, bytes);
+    rejectOverBudget(effects, node, author, bytes);
     return false;
   }
   const isScattered = held.intervals.length >= RANGES_MAX && !hasNumber(held, frame.number - 1) && frame.number > 1;
@@ -107,7 +107,7 @@ function hasRoom(state: ReplicaState, effects: ReplicaEffects, node: NodeId, aut
   return true;
 }
 
-function admit({ intake }: ReplicaState, author: Author, frame: WindowFrame): void {
+function admit({ intake }: ReplicaState, author: AuthorState, frame: WindowFrame): void {
   const bytes = chargeOf(frame);
   author.pending.add(frame.number);
   author.windowBytes = bytes;
@@ -155,13 +155,13 @@ function mergedGroups(state: ReplicaState, windows: readonly NodeWindow[]): read
       group.map(({ node, frame: { number, payload } }) => ({ node, frame: { number, payload, proof: proofs.get(`${number} ${node}`)! } })),
     );
   const fits = (group: WindowGroup): boolean =>
-    group.length <= DELIVERY_BOUNDS.windowsMax && groupBytes(group) <= DELIVERY_BOUNDS.groupBytesMax;
+    group.length <= DELIVERY_LIMITS.windowsMax && groupBytes(group) <= DELIVERY_LIMITS.groupBytesMax;
   if (groups.every(fits)) return groups;
   const half = windows.length >> 1;
   return [...mergedGroups(state, windows.slice(0, half)), ...mergedGroups(state, windows.slice(half))];
 }
 
-function sealBatch(state: ReplicaState, groups: readonly WindowGroup[]): Batch {
+function sealBatch(state: ReplicaState, groups: readonly WindowGroup[]): WindowBatch {
   const { origin, config } = state;
   const content = { origin, seq: ++logOf(state, origin).received, groups };
   const batch = { ...content, signature: config.proofs.signBatch(content) };
@@ -170,7 +170,7 @@ function sealBatch(state: ReplicaState, groups: readonly WindowGroup[]): Batch {
 }
 
 /** Turns the waiting windows into batches of this replica's log. No other write may be in progress. */
-export function closeBatches(state: ReplicaState): { batches: Batch[]; acksDue: ReadonlyMap<NodeId, AckDue> } {
+export function closeBatches(state: ReplicaState): { batches: WindowBatch[]; acksDue: ReadonlyMap<NodeId, AckDue> } {
   const { intake } = state;
   const { acksDue } = intake;
   // A window that arrived by another path during the wait would invalidate its whole group.
@@ -225,7 +225,7 @@ function grantCredit(state: ReplicaState, node: NodeId, missingCount: number): n
 
 function acknowledge(state: ReplicaState, effects: ReplicaEffects, to: NodeId, { serial, last }: AckDue): void {
   const held = state.held.get(to) ?? createNumberSet();
-  const missing = isCoordinator(state) ? holesUpTo(held, last).slice(0, DELIVERY_BOUNDS.rangesPerAckMax) : [];
+  const missing = isCoordinator(state) ? holesUpTo(held, last).slice(0, DELIVERY_LIMITS.rangesPerAckMax) : [];
   const missingCount = missing.reduce((sum, hole) => sum + hole.last - hole.first + 1, 0);
   const credit = grantCredit(state, to, missingCount);
   effects.send.push({ to, message: { type: 'ack', serial, upTo: contiguousUpTo(held), missing, credit } });

@@ -20,30 +20,30 @@ export type WindowGroup = readonly NodeWindow[];
 export type ProofKind = 'signed' | 'entrusted';
 
 /** Must give the same results on every replica, because a replica distrusts a voter whose batch fails these checks. */
-export interface Proofs {
+export interface DeliveryProofs {
   /** Returns the kind of proof, or null if the window's author did not authorize `voter` to store it. */
   checkWindow(window: NodeWindow, voter: NodeId): ProofKind | null;
-  signBatch(batch: Omit<Batch, 'signature'>): Uint8Array;
+  signBatch(batch: Omit<WindowBatch, 'signature'>): Uint8Array;
   /** Returns whether the batch was signed by the voter of its origin. */
-  isBatchSigned(batch: Batch): boolean;
+  isBatchSigned(batch: WindowBatch): boolean;
 }
 
 /** Both ends are included. */
-export interface Range {
+export interface WindowRange {
   readonly first: number;
   readonly last: number;
 }
 
 /** Identifies one batch log by voter and incarnation, so that a voter that lost the tail of its log never reuses a batch number. */
-export type Origin = string;
+export type BatchOrigin = string;
 
-export const voterOf = (origin: Origin): NodeId => origin.split('/', 1)[0]!;
+export const voterOf = (origin: BatchOrigin): NodeId => origin.split('/', 1)[0]!;
 
 /** The number of batches, by origin. Batches are numbered from 1 without gaps. */
-export type BatchVector = Readonly<Record<Origin, number>>;
+export type BatchVector = Readonly<Record<BatchOrigin, number>>;
 
-export interface Batch {
-  readonly origin: Origin;
+export interface WindowBatch {
+  readonly origin: BatchOrigin;
   readonly seq: number;
   readonly groups: readonly WindowGroup[];
   readonly signature: Uint8Array;
@@ -68,7 +68,7 @@ export interface AckMessage {
   /** The voter has counted every window of the sender up to this number. */
   readonly upTo: number;
   /** The first ranges that the coordinator lacks. Other voters leave this empty. */
-  readonly missing: readonly Range[];
+  readonly missing: readonly WindowRange[];
   /** How many retransmitted windows may be in flight. */
   readonly credit: number;
 }
@@ -77,10 +77,10 @@ export interface AckMessage {
 export interface ProgressMessage {
   readonly type: 'progress';
   /** The log to which the sender appends. */
-  readonly origin: Origin;
+  readonly origin: BatchOrigin;
   readonly have: BatchVector;
   /** The origins whose batches the receiver should send. */
-  readonly want: readonly Origin[];
+  readonly want: readonly BatchOrigin[];
   /** A new value makes the receiver restart from `have`. */
   readonly request: number;
   /** The receiver's `request` that is being served, and the batches that were sent for it before this message. */
@@ -92,7 +92,7 @@ export interface ProgressMessage {
 
 export interface BatchesMessage {
   readonly type: 'batches';
-  readonly batches: readonly Batch[];
+  readonly batches: readonly WindowBatch[];
 }
 
 export type ReplicaMessage = WindowsMessage | ProgressMessage | BatchesMessage;
@@ -117,7 +117,7 @@ export const EMPTY_VIEW: DeliveryView = { coordinator: null, aggregators: [], re
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-export const DELIVERY_BOUNDS = {
+export const DELIVERY_LIMITS = {
   /** A merged group, and a window, must fit in one mesh message of 4 MiB with their envelope. */
   groupBytesMax: 4 * MIB - 64 * KIB,
   windowBytesMax: 4 * MIB - 128 * KIB,
@@ -137,7 +137,7 @@ const WINDOW_OVERHEAD_BYTES = 176;
 
 export const frameBytes = ({ payload }: WindowFrame): number => payload.byteLength + WINDOW_OVERHEAD_BYTES;
 export const groupBytes = (group: readonly NodeWindow[]): number => group.reduce((sum, { frame }) => sum + frameBytes(frame), 0);
-export const batchBytes = ({ groups }: Batch): number => groups.reduce((sum, group) => sum + groupBytes(group), 0);
+export const batchBytes = ({ groups }: WindowBatch): number => groups.reduce((sum, group) => sum + groupBytes(group), 0);
 
 /** Splits `items`, in order, into parts that each fit in one message. */
 export function splitBySize<T>(items: readonly T[], bytesOf: (item: T) => number): T[][] {
@@ -145,7 +145,7 @@ export function splitBySize<T>(items: readonly T[], bytesOf: (item: T) => number
   let partBytes = Number.POSITIVE_INFINITY;
   for (const item of items) {
     const bytes = bytesOf(item);
-    if (partBytes + bytes > DELIVERY_BOUNDS.messageBytes) {
+    if (partBytes + bytes > DELIVERY_LIMITS.messageBytes) {
       parts.push([]);
       partBytes = 0;
     }
@@ -156,4 +156,4 @@ export function splitBySize<T>(items: readonly T[], bytesOf: (item: T) => number
 }
 
 export const splitFrames = (frames: readonly ProvenFrame[]): ProvenFrame[][] =>
-  splitBySize(frames, (frame) => Math.max(frameBytes(frame), DELIVERY_BOUNDS.messageBytes / DELIVERY_BOUNDS.framesPerMessageMax));
+  splitBySize(frames, (frame) => Math.max(frameBytes(frame), DELIVERY_LIMITS.messageBytes / DELIVERY_LIMITS.framesPerMessageMax));

@@ -4,14 +4,24 @@
 import type { NumberSet } from '../base/number-set.ts';
 import type { NodeId } from '../core/messages.ts';
 import type * as report from '../report/merge-windows.ts';
-import type { AckMessage, Batch, BatchVector, DeliveryView, NodeWindow, Origin, ProgressMessage, Proofs, WindowGroup } from './messages.ts';
+import type {
+  AckMessage,
+  BatchOrigin,
+  BatchVector,
+  DeliveryProofs,
+  DeliveryView,
+  NodeWindow,
+  ProgressMessage,
+  WindowBatch,
+  WindowGroup,
+} from './messages.ts';
 
 export interface ReplicaConfig {
   readonly self: NodeId;
   readonly incarnation: number;
   /** Returns every input exactly once, in groups that count entirely or not at all. */
   readonly merge: (windows: readonly report.NodeWindow[]) => readonly report.WindowGroup[];
-  readonly proofs: Proofs;
+  readonly proofs: DeliveryProofs;
   /** Whether the log has the node's hello. */
   readonly isMember: (node: NodeId) => boolean;
   /** Maximum bytes that one voter accepts from one author over the whole run. */
@@ -26,7 +36,7 @@ export interface OriginLog {
 }
 
 /** A node that sends its windows to this replica. */
-export interface Author {
+export interface AuthorState {
   /** Numbers and total size of the windows waiting for the disk. */
   readonly pending: Set<number>;
   pendingBytes: number;
@@ -46,7 +56,7 @@ export interface AckDue {
 }
 
 export interface Intake {
-  readonly authors: Map<NodeId, Author>;
+  readonly authors: Map<NodeId, AuthorState>;
   mergeable: NodeWindow[];
   raw: NodeWindow[];
   /** The windows of the write in progress. */
@@ -60,15 +70,15 @@ export interface Intake {
   grantedBytes: number;
 }
 
-export interface Peer {
-  heardMs: number;
+export interface ReplicaPeer {
+  lastReceivedMs: number;
   /** Its latest progress message; null before the first. */
   progress: ProgressMessage | null;
   /** By origin, the last batch that was sent for its current request. */
-  readonly sent: Map<Origin, number>;
+  readonly sent: Map<BatchOrigin, number>;
   pushAtMs: number;
   /** The origins that this replica requests from the peer. */
-  want: readonly Origin[];
+  want: readonly BatchOrigin[];
   request: number;
   unacknowledgedBytes: number;
   progressAtMs: number;
@@ -78,22 +88,22 @@ export interface Peer {
 
 export interface ReplicaState {
   readonly config: ReplicaConfig;
-  readonly origin: Origin;
+  readonly origin: BatchOrigin;
   view: DeliveryView;
   nowMs: number;
   wakeAtMs: number;
   /** The counted windows, by author. */
   readonly held: Map<NodeId, NumberSet>;
-  readonly logs: Map<Origin, OriginLog>;
+  readonly logs: Map<BatchOrigin, OriginLog>;
   /** By voter and author, the bytes in the logs (budget.ts). */
   readonly accounts: Map<NodeId, Map<NodeId, number>>;
   readonly intake: Intake;
-  readonly peers: Map<NodeId, Peer>;
+  readonly peers: Map<NodeId, ReplicaPeer>;
   /** Batches of other origins waiting for the next write, and the size of all copies not yet on disk. */
-  copies: Batch[];
+  copies: WindowBatch[];
   copyBytes: number;
   /** The single write in progress, with the acknowledgments that wait for it. */
-  writing: { readonly batches: readonly Batch[]; readonly acksDue: ReadonlyMap<NodeId, AckDue> } | null;
+  writing: { readonly batches: readonly WindowBatch[]; readonly acksDue: ReadonlyMap<NodeId, AckDue> } | null;
   /** Until this time, other replicas may still supply missing windows, so no retransmission is requested. */
   catchingUpUntilMs: number;
   /** By node, how often a duplicate window invalidated a merged group. */
@@ -107,27 +117,27 @@ export interface Offense {
 
 export interface ReplicaEffects {
   /** Append these to the log with one sync, then send the event 'written'. */
-  write: readonly Batch[];
+  write: readonly WindowBatch[];
   /** Windows to add to the statistics. Each (node, number) appears once in the lifetime of the log. */
   readonly count: WindowGroup[];
   readonly send: { readonly to: NodeId; readonly message: AckMessage | ProgressMessage }[];
   /** Read these batches from the log and send them as one message, before `send`. */
-  readonly sendBatches: { readonly to: NodeId; readonly origin: Origin; readonly first: number; readonly last: number }[];
+  readonly sendBatches: { readonly to: NodeId; readonly origin: BatchOrigin; readonly first: number; readonly last: number }[];
   /** Reasons for which input was dropped. */
   readonly refused: string[];
   /** Misbehavior to mention in the run's report, once per node. */
   readonly offenses: Offense[];
 }
 
-export function logOf({ logs }: ReplicaState, origin: Origin): OriginLog {
+export function logOf({ logs }: ReplicaState, origin: BatchOrigin): OriginLog {
   const log = logs.get(origin) ?? { endBytes: [0], received: 0 };
   logs.set(origin, log);
   return log;
 }
 
-export const storedCount = ({ logs }: ReplicaState, origin: Origin): number => (logs.get(origin)?.endBytes.length ?? 1) - 1;
+export const storedCount = ({ logs }: ReplicaState, origin: BatchOrigin): number => (logs.get(origin)?.endBytes.length ?? 1) - 1;
 
-export const vectorOf = (state: ReplicaState): BatchVector =>
+export const batchVectorOf = (state: ReplicaState): BatchVector =>
   Object.fromEntries([...state.logs.keys()].map((origin) => [origin, storedCount(state, origin)]));
 
 export const isCoordinator = ({ view, config }: ReplicaState): boolean => view.coordinator === config.self;

@@ -6,12 +6,12 @@ import { addNumber, createNumberSet, hasNumber } from '../base/number-set.ts';
 import type { NodeId } from '../core/messages.ts';
 import { charge, chargesOf } from './budget.ts';
 import { closeBatches, createIntake, finishBatches, onWindows } from './intake.ts';
-import { type Batch, batchBytes, type DeliveryView, EMPTY_VIEW, type ReplicaMessage, voterOf, type WindowGroup } from './messages.ts';
+import { batchBytes, type DeliveryView, EMPTY_VIEW, type ReplicaMessage, voterOf, type WindowBatch, type WindowGroup } from './messages.ts';
 import { logOf, type ReplicaConfig, type ReplicaEffects, type ReplicaState, storedCount } from './replica-state.ts';
-import { acknowledgeCopies, CATCH_UP_MS, onBatches, onProgress, replicationTick, subscribe } from './replication.ts';
+import { acknowledgeCopies, CATCH_UP_MS, onBatches, onProgress, replicationTick, updateSubscriptions } from './replication.ts';
 
 /** Conflicts of one node within this time count as one incident. */
-const OCCASION_MS = 10_000;
+const INCIDENT_MS = 10_000;
 
 export type ReplicaEvent =
   | { readonly type: 'tick' }
@@ -47,14 +47,14 @@ export function createReplica(config: ReplicaConfig, nowMs: number): ReplicaStat
 
 function noteConflict({ conflicts, nowMs }: ReplicaState, node: NodeId): void {
   const before = conflicts.get(node);
-  if (before === undefined || nowMs - before.atMs >= OCCASION_MS) conflicts.set(node, { count: (before?.count ?? 0) + 1, atMs: nowMs });
+  if (before === undefined || nowMs - before.atMs >= INCIDENT_MS) conflicts.set(node, { count: (before?.count ?? 0) + 1, atMs: nowMs });
 }
 
 /**
  * Applies a batch that is on disk and returns the groups that count. After a restart, the caller replays every batch in
  * file order, which reproduces the earlier decisions.
  */
-export function applyBatch(state: ReplicaState, batch: Batch): WindowGroup[] {
+export function applyBatch(state: ReplicaState, batch: WindowBatch): WindowGroup[] {
   const log = logOf(state, batch.origin);
   if (batch.seq !== storedCount(state, batch.origin) + 1) return [];
   log.endBytes.push((log.endBytes.at(-1) ?? 0) + batchBytes(batch));
@@ -104,7 +104,7 @@ function onView(state: ReplicaState, view: DeliveryView): void {
   const isSuccessor = view.coordinator === state.config.self && state.view.coordinator !== view.coordinator;
   if (isSuccessor && view.sources.length > 1) state.catchingUpUntilMs = state.nowMs + CATCH_UP_MS;
   state.view = view;
-  subscribe(state);
+  updateSubscriptions(state);
 }
 
 function onMessage(state: ReplicaState, effects: ReplicaEffects, from: NodeId, message: ReplicaMessage): void {

@@ -5,16 +5,24 @@
 
 import type { NodeId } from '../core/messages.ts';
 import { charge, priceCopy } from './budget.ts';
-import { type Batch, batchBytes, DELIVERY_BOUNDS, type Origin, type ProgressMessage, voterOf, type WindowGroup } from './messages.ts';
 import {
+  type BatchOrigin,
+  batchBytes,
+  DELIVERY_LIMITS,
+  type ProgressMessage,
+  voterOf,
+  type WindowBatch,
+  type WindowGroup,
+} from './messages.ts';
+import {
+  batchVectorOf,
   isCoordinator,
   isReplica,
   logOf,
-  type Peer,
   type ReplicaEffects,
+  type ReplicaPeer,
   type ReplicaState,
   storedCount,
-  vectorOf,
 } from './replica-state.ts';
 
 const MIB = 1024 * 1024;
@@ -33,12 +41,12 @@ export const CATCH_UP_MS = 2000;
 /** A node's windows are no longer merged after they invalidated groups in this many incidents. One stalled aggregator is one incident. */
 export const CONFLICTS_MAX = 3;
 
-const isHeard = ({ nowMs }: ReplicaState, peer: Peer): boolean => nowMs - peer.heardMs < SILENT_MS;
-const countAt = (peer: Peer, origin: Origin): number => peer.progress?.have[origin] ?? 0;
+const isPeerAlive = ({ nowMs }: ReplicaState, peer: ReplicaPeer): boolean => nowMs - peer.lastReceivedMs < SILENT_MS;
+const countAt = (peer: ReplicaPeer, origin: BatchOrigin): number => peer.progress?.have[origin] ?? 0;
 
-function peerOf(state: ReplicaState, node: NodeId): Peer {
+function peerOf(state: ReplicaState, node: NodeId): ReplicaPeer {
   const peer = state.peers.get(node) ?? {
-    heardMs: Number.NEGATIVE_INFINITY,
+    lastReceivedMs: Number.NEGATIVE_INFINITY,
     progress: null,
     sent: new Map(),
     pushAtMs: state.nowMs,
@@ -53,16 +61,16 @@ function peerOf(state: ReplicaState, node: NodeId): Peer {
   return peer;
 }
 
-const isSource = (state: ReplicaState, node: NodeId, peer: Peer): boolean =>
-  isHeard(state, peer) && !peer.isDistrusted && state.view.sources.includes(node);
+const isSource = (state: ReplicaState, node: NodeId, peer: ReplicaPeer): boolean =>
+  isPeerAlive(state, peer) && !peer.isDistrusted && state.view.sources.includes(node);
 
-const heardSources = (state: ReplicaState): Peer[] =>
+const liveSources = (state: ReplicaState): ReplicaPeer[] =>
   [...state.peers].filter(([node, peer]) => isSource(state, node, peer)).map(([, peer]) => peer);
 
 /** Chooses the source peer for each origin, and notifies the peers whose subscription changed. */
-export function subscribe(state: ReplicaState): void {
-  const chosen = new Map<Origin, { peer: Peer; rank: number }>();
-  for (const peer of isReplica(state) ? heardSources(state) : []) {
+export function updateSubscriptions(state: ReplicaState): void {
+  const chosen = new Map<BatchOrigin, { peer: ReplicaPeer; rank: number }>();
+  for (const peer of isReplica(state) ? liveSources(state) : []) {
     for (const [origin, count] of Object.entries(peer.progress?.have ?? {})) {
       if (origin === state.origin) continue;
       const isAhead = count > (state.logs.get(origin)?.received ?? 0);
@@ -72,8 +80,8 @@ export function subscribe(state: ReplicaState): void {
     }
   }
   for (const peer of state.peers.values()) {
-    const want: Origin[] = [];
-    for (const [origin, source] of chosen) if (source.peer === peer && want.length < DELIVERY_BOUNDS.originsMax) want.push(origin);
+    const want: BatchOrigin[] = [];
+    for (const [origin, source] of chosen) if (source.peer === peer && want.length < DELIVERY_LIMITS.originsMax) want.push(origin);
     if (want.length === peer.want.length && want.every((origin) => peer.want.includes(origin))) continue;
     peer.want = want;
     peer.progressAtMs = state.nowMs;
@@ -88,20 +96,20 @@ export function onProgress(state: ReplicaState, effects: ReplicaEffects, from: N
   const peer = peerOf(state, from);
   if (progress.request !== peer.progress?.request) peer.sent.clear();
   for (const origin of peer.sent.keys()) if (!progress.want.includes(origin)) peer.sent.delete(origin);
-  if (!isHeard(state, peer)) peer.progressAtMs = state.nowMs;
+  if (!isPeerAlive(state, peer)) peer.progressAtMs = state.nowMs;
   peer.progress = progress;
-  peer.heardMs = state.nowMs;
+  peer.lastReceivedMs = state.nowMs;
   peer.pushAtMs = Math.min(peer.pushAtMs, state.nowMs);
   // The stream is ordered, so a batch that was sent before this message and has not arrived was lost.
-  const isLost = (origin: Origin): boolean => (progress.sent[origin] ?? 0) > (state.logs.get(origin)?.received ?? 0);
+  const isLost = (origin: BatchOrigin): boolean => (progress.sent[origin] ?? 0) > (state.logs.get(origin)?.received ?? 0);
   if (progress.serving === peer.request && peer.want.some(isLost)) {
     peer.request += 1;
     peer.progressAtMs = state.nowMs;
   }
-  subscribe(state);
+  updateSubscriptions(state);
 }
 
-function isAuthentic({ config: { proofs } }: ReplicaState, batch: Batch): boolean {
+function isAuthentic({ config: { proofs } }: ReplicaState, batch: WindowBatch): boolean {
   const voter = voterOf(batch.origin);
   const isProven = (group: WindowGroup): boolean =>
     group.every((window) => {
@@ -112,21 +120,21 @@ function isAuthentic({ config: { proofs } }: ReplicaState, batch: Batch): boolea
 }
 
 /** An honest voter neither writes nor relays a forged batch. The nodes retransmit what only this peer holds. */
-function distrust(state: ReplicaState, effects: ReplicaEffects, node: NodeId, peer: Peer): void {
+function distrust(state: ReplicaState, effects: ReplicaEffects, node: NodeId, peer: ReplicaPeer): void {
   peer.isDistrusted = true;
   effects.refused.push('forged-batch');
   effects.offenses.push({ kind: 'forgery', node });
-  subscribe(state);
+  updateSubscriptions(state);
 }
 
-export function onBatches(state: ReplicaState, effects: ReplicaEffects, from: NodeId, batches: readonly Batch[]): void {
+export function onBatches(state: ReplicaState, effects: ReplicaEffects, from: NodeId, batches: readonly WindowBatch[]): void {
   if (!state.view.sources.includes(from)) return void effects.refused.push('batches-of-a-non-voter');
   const peer = peerOf(state, from);
-  peer.heardMs = state.nowMs;
+  peer.lastReceivedMs = state.nowMs;
   for (const batch of batches) {
     const { origin, seq } = batch;
     if (!peer.want.includes(origin) || seq !== (state.logs.get(origin)?.received ?? 0) + 1) continue;
-    const isFull = state.copyBytes > COPY_BYTES_MAX || (!state.logs.has(origin) && state.logs.size >= DELIVERY_BOUNDS.originsMax);
+    const isFull = state.copyBytes > COPY_BYTES_MAX || (!state.logs.has(origin) && state.logs.size >= DELIVERY_LIMITS.originsMax);
     if (isFull) return void effects.refused.push('batches-over-limit');
     const price = priceCopy(state, batch);
     if (price === null) return void effects.refused.push('batches-over-budget');
@@ -147,7 +155,7 @@ export function acknowledgeCopies(state: ReplicaState): void {
 }
 
 /** Sends the batches that the peer subscribed to, as far as its window allows. Returns whether any were sent. */
-function push(state: ReplicaState, effects: ReplicaEffects, to: NodeId, peer: Peer): boolean {
+function push(state: ReplicaState, effects: ReplicaEffects, to: NodeId, peer: ReplicaPeer): boolean {
   const cursors = (peer.progress?.want ?? [])
     .filter((origin) => countAt(peer, origin) < storedCount(state, origin))
     .map((origin) => {
@@ -160,7 +168,7 @@ function push(state: ReplicaState, effects: ReplicaEffects, to: NodeId, peer: Pe
     for (let last = sent; last < endBytes.length - 1 && bytesAfter(acknowledged, last) < IN_FLIGHT_BYTES_MAX / cursors.length; ) {
       const first = last + 1;
       last = first;
-      while (bytesAfter(first - 1, last + 1) <= DELIVERY_BOUNDS.messageBytes) last += 1;
+      while (bytesAfter(first - 1, last + 1) <= DELIVERY_LIMITS.messageBytes) last += 1;
       effects.sendBatches.push({ to, origin, first, last });
       peer.sent.set(origin, last);
     }
@@ -168,17 +176,17 @@ function push(state: ReplicaState, effects: ReplicaEffects, to: NodeId, peer: Pe
   return effects.sendBatches.length > count;
 }
 
-function progressFor(state: ReplicaState, peer: Peer): ProgressMessage {
-  const spoilers = isCoordinator(state) ? [...state.conflicts].filter(([, { count }]) => count >= CONFLICTS_MAX) : [];
+function progressFor(state: ReplicaState, peer: ReplicaPeer): ProgressMessage {
+  const conflicting = isCoordinator(state) ? [...state.conflicts].filter(([, { count }]) => count >= CONFLICTS_MAX) : [];
   return {
     type: 'progress',
     origin: state.origin,
-    have: vectorOf(state),
+    have: batchVectorOf(state),
     want: peer.want,
     request: peer.request,
     serving: peer.progress?.request ?? 0,
     sent: Object.fromEntries(peer.sent),
-    unmergeable: spoilers.slice(0, DELIVERY_BOUNDS.unmergeableMax).map(([node]) => node),
+    unmergeable: conflicting.slice(0, DELIVERY_LIMITS.unmergeableMax).map(([node]) => node),
   };
 }
 
@@ -210,11 +218,11 @@ export function replicationTick(state: ReplicaState, effects: ReplicaEffects): n
   let wakeAtMs = Number.POSITIVE_INFINITY;
   for (const [node, peer] of state.peers) {
     const isListed = view.replicas.includes(node);
-    if (isListed && isHeard(state, peer)) {
+    if (isListed && isPeerAlive(state, peer)) {
       if (nowMs < peer.pushAtMs) wakeAtMs = Math.min(wakeAtMs, peer.pushAtMs);
       else if (push(state, effects, node, peer)) peer.pushAtMs = nowMs + PUSH_MS;
     }
-    if (!isActive || !(isListed || isHeard(state, peer))) continue;
+    if (!isActive || !(isListed || isPeerAlive(state, peer))) continue;
     if (nowMs >= peer.progressAtMs) {
       effects.send.push({ to: node, message: progressFor(state, peer) });
       peer.progressAtMs = nowMs + PROGRESS_MS;

@@ -3,7 +3,7 @@
 // the credit that it grants. A window is therefore part of at most one merged group (P6).
 
 import type { NodeId } from '../core/messages.ts';
-import { type AckMessage, type DeliveryView, EMPTY_VIEW, type Range, type WindowsMessage } from './messages.ts';
+import { type AckMessage, type DeliveryView, EMPTY_VIEW, type WindowRange, type WindowsMessage } from './messages.ts';
 
 /** An aggregator that has not acknowledged an offer for this long is avoided. This also limits unacknowledged offers. */
 const ACK_TIMEOUT_MS = 3000;
@@ -28,7 +28,7 @@ export type SenderEvent =
 export interface Transmission {
   readonly to: NodeId;
   readonly header: Omit<WindowsMessage, 'frames'>;
-  readonly ranges: readonly Range[];
+  readonly ranges: readonly WindowRange[];
   /** Whether `to` may merge the windows. All other windows are signed, so that no voter can change them (P7). */
   readonly isEntrusted: boolean;
 }
@@ -79,7 +79,7 @@ export const createSender = (last: number, nowMs: number): SenderState => ({
   wakeAtMs: Number.POSITIVE_INFINITY,
 });
 
-function transmit(state: SenderState, to: NodeId, ranges: readonly Range[], isFirstOffer: boolean): Transmission {
+function transmit(state: SenderState, to: NodeId, ranges: readonly WindowRange[], isFirstOffer: boolean): Transmission {
   state.serial += 1;
   const isEntrusted = isFirstOffer && state.view.isMerging;
   return { to, header: { type: 'windows', serial: state.serial, last: state.last, isFirstOffer }, ranges, isEntrusted };
@@ -121,7 +121,7 @@ function retransmit(state: SenderState, to: NodeId, { serial, missing, credit }:
   // The stream is ordered, so any window that is still missing after this serial was lost.
   if (serial >= state.resentSerial) state.resentUpTo = 0;
   const overdue = lastOverdue(state);
-  const ranges: Range[] = [];
+  const ranges: WindowRange[] = [];
   let left = credit;
   for (const hole of missing) {
     if (hole.first > overdue) break;

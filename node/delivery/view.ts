@@ -9,7 +9,7 @@ import type { NodeState } from '../core/state.ts';
 import type { DeliveryView } from './messages.ts';
 
 /** A region's voters take up to this multiple of an even split before its nodes use other regions. */
-const LOCAL_SHARE_MAX = 1.25;
+const LOCAL_LOAD_FACTOR_MAX = 1.25;
 
 /** Prefers the voters in this node's region, as long as the load stays roughly even. */
 function orderAggregators({ chain, config, facts }: NodeState, voters: readonly NodeId[]): NodeId[] {
@@ -17,8 +17,8 @@ function orderAggregators({ chain, config, facts }: NodeState, voters: readonly 
   const isLocal = (voter: NodeId): boolean => facts.hellos.get(voter)?.body.capabilities.labels.region === region;
   let neighbors = 0;
   for (const { capabilities } of chain.roster.values()) if (capabilities.labels.region === region) neighbors += 1;
-  const places = (LOCAL_SHARE_MAX * chain.roster.size * voters.filter(isLocal).length) / voters.length;
-  const staysLocal = (hashString(config.self) / 2 ** 32) * neighbors <= places;
+  const localSlots = (LOCAL_LOAD_FACTOR_MAX * chain.roster.size * voters.filter(isLocal).length) / voters.length;
+  const staysLocal = (hashString(config.self) / 2 ** 32) * neighbors <= localSlots;
   const rank = (voter: NodeId): number => (isLocal(voter) === staysLocal ? 0 : 2 ** 32) + hashString(`${config.self} ${voter}`);
   return voters.toSorted((a, b) => rank(a) - rank(b));
 }

@@ -9,13 +9,13 @@ import type { ReportError } from '../base/error-fields.ts';
 import type { Problem, Result } from '../base/errors.ts';
 import type { Rng } from '../base/rng.ts';
 import type { Trace } from '../base/trace.ts';
-import type { Mile } from '../media/mile.ts';
+import type { ImpairedLink } from '../media/mile.ts';
 import type { HeldConnections } from '../plan/scenario-types.ts';
 import type { ScoredMedia } from '../report/session-rows.ts';
 import type { MetricDeclaration, Recorder, Series, Tags } from '../report/stats-types.ts';
 
 /** Read-only access to the machine for validation. Paths are relative to the scenario. */
-export interface MachineFacts {
+export interface ValidationEnvironment {
   fileExists(path: string): boolean;
   commandExists(name: string): boolean;
   /** Returns the contents of a file, or the reason why it cannot be read. */
@@ -29,9 +29,9 @@ export interface EndpointType<Options = unknown> {
   /** Schema of the group's `behavior:`. It must be a strict object, so that unknown keys are errors. */
   readonly options: ZodType<Options>;
   /** Validation beyond the schema, such as a missing program. The `key` of a problem is relative to `behavior`. */
-  readonly check?: (options: Options, facts: MachineFacts) => Problem[];
+  readonly check?: (options: Options, facts: ValidationEnvironment) => Problem[];
   /** Warnings of `validate` about options that are valid but probably unintended. `written` is the behavior before defaults are applied. */
-  readonly remarks?: (options: Options, written: unknown, facts: MachineFacts) => Problem[];
+  readonly warnings?: (options: Options, written: unknown, facts: ValidationEnvironment) => Problem[];
   /**
    * Returns the host:port pairs or URLs that this behavior sends load to, for the manifest's target allowlist (P7).
    * Templates such as ${meeting.x} are returned unexpanded.
@@ -93,7 +93,7 @@ export interface OncePlan<Options> {
   readonly requires?: { readonly metric: string; readonly problem: string } | undefined;
 }
 
-export interface Admission {
+export interface TargetAllowlist {
   (url: string): void;
   /**
    * Patterns that match the lowercase host:port of allowed targets, for an external program that must enforce the
@@ -113,9 +113,9 @@ export interface GroupContext<Options> {
    */
   readonly wallNowMs: () => number;
   /** Throws for any host that the manifest does not list. Call it before every connection. */
-  readonly admitTarget: Admission;
+  readonly admitTarget: TargetAllowlist;
   /** Reports problems of the generator itself (P8), which are recorded in the current window. */
-  readonly health: GeneratorNotes;
+  readonly health: GeneratorHealthReporter;
   /** Folder for files of this run (logs of external programs). */
   readonly workFolder: string;
   /** Folder that relative paths in the scenario are relative to. */
@@ -163,7 +163,7 @@ export interface Endpoint {
   readonly cut?: () => void;
 }
 
-export interface EndpointShare {
+export interface EndpointPartition {
   readonly stripe: number;
   readonly stripes: number;
   /** Maximum number of concurrent endpoints planned for the stripe. */
@@ -172,7 +172,7 @@ export interface EndpointShare {
 
 export interface EndpointContext {
   readonly endpointIndex: number;
-  readonly lifeIndex: number;
+  readonly sessionIndex: number;
   /**
    * Template values as a flat map from name to text: variables (vars.X or X), meeting.X, data.X (a unique row),
    * endpoint.index, endpoint.id and group.name.
@@ -183,7 +183,7 @@ export interface EndpointContext {
    * A group's endpoints are partitioned into stripes (endpointIndex modulo `stripes`), and each stripe runs in one
    * process of the swarm at a time. Resources that must not be used twice can be partitioned in the same way.
    */
-  readonly share: EndpointShare;
+  readonly partition: EndpointPartition;
   /**
    * Scheduled start of this session, in clock time. The latency of the first action is measured from it, which avoids
    * coordinated omission.
@@ -203,24 +203,24 @@ export interface EndpointContext {
   /** The abort reason, available without creating the signal. Null until the endpoint is asked to leave. */
   readonly leaving: LeaveReason | null;
   /** The endpoint's impaired link, used by the packet engine's streams and by WebRTC links. Undefined if its traffic is never impaired. */
-  readonly mile?: Mile;
+  readonly impairedLink?: ImpairedLink;
   /** Tags of the group. The recorder already adds them to every sample. */
   readonly tags: Tags;
   /** Counts an error of the target. The report's diagnosis comes from the cause and the fields, never from the example. */
   readonly fail: ReportError;
   /** Counts an error of the generator. */
-  readonly broken: (cause: string, example: string) => void;
+  readonly reportGeneratorError: (cause: string, example: string) => void;
   /** Reports that the endpoint has joined or connected. Feeds ep_join_duration and the active and joined counts. */
   readonly joined: () => void;
   /** Reports that the target disconnected the endpoint early. It then counts as having failed to join. */
-  readonly thrownOut: () => void;
+  readonly disconnected: () => void;
   /** For types that hold a call or session. The drops, failed attempts and recoveries during a fault are counted from these events. */
   session?(event: SessionEvent): void;
   /** For types with media: reports the MOS or video score of the stream interval that just ended. Meetings are ranked by these scores. */
-  scored?(media: ScoredMedia, score: number): void;
+  reportScore?(media: ScoredMedia, score: number): void;
 }
 
-export interface GeneratorNotes {
+export interface GeneratorHealthReporter {
   /**
    * Reports that the generator, not the target, affected the measurements of this second. `reason` is one of a few
    * short phrases, such as 'media sent late'.

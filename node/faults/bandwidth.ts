@@ -2,10 +2,10 @@
 // Ethernet frames. As on a real link, excess packets are first queued and then dropped.
 
 import { z } from 'zod';
-import { bitrateShape, durationShape } from '../plan/option-shapes.ts';
-import { amountShape, narrowingKeys, peersShape, reachOf, trafficText, withShortForm } from '../scout/network/options.ts';
-import { bytesIn, FRAME_BYTES, holdBack, lacksForQueues, type Queue } from '../scout/network/queues.ts';
-import type { HostFault } from './fault.ts';
+import { bitrateSchema, durationSchema } from '../plan/option-shapes.ts';
+import { amountSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText, withShortForm } from '../scout/network/options.ts';
+import { bytesIn, type FaultQueue, FRAME_BYTES, missingForQueues, queueChanges } from '../scout/network/queues.ts';
+import type { HostFaultType } from './fault.ts';
 
 /** TCP segmentation offload passes several segments as one packet, and a packet larger than the queue would never be sent. */
 const QUEUE_BYTES_MIN = 10 * FRAME_BYTES;
@@ -14,29 +14,29 @@ const QUEUE_BYTES_MAX = 128 * 2 ** 20;
 
 const options = withShortForm(
   'rate',
-  amountShape,
+  amountSchema,
   z.strictObject({
-    rate: bitrateShape.refine((bps) => bps <= 100e9, 'at most 100Gbit'),
-    queue: durationShape.prefault('100ms').meta({ description: 'Maximum queueing delay. Packets that would wait longer are dropped.' }),
-    peers: peersShape.optional(),
-    ...narrowingKeys,
+    rate: bitrateSchema.refine((bps) => bps <= 100e9, 'at most 100Gbit'),
+    queue: durationSchema.prefault('100ms').meta({ description: 'Maximum queueing delay. Packets that would wait longer are dropped.' }),
+    peers: peersSchema.optional(),
+    ...trafficFilterFields,
   }),
 );
-type Line = z.output<typeof options>;
+type BandwidthOptions = z.output<typeof options>;
 
-const queueOf = ({ rate, queue }: Line): Queue => ({
+const queueOf = ({ rate, queue }: BandwidthOptions): FaultQueue => ({
   rateBps: rate,
   qdisc: `bfifo limit ${Math.min(QUEUE_BYTES_MAX, Math.max(QUEUE_BYTES_MIN, bytesIn(queue, rate)))}`,
 });
 
-export const faultType: HostFault<Line> = {
+export const faultType: HostFaultType<BandwidthOptions> = {
   type: 'bandwidth',
   actor: 'scout',
   summary: 'limits the rate at which a host sends',
   options,
   example: '2Mbit',
-  describe: (line) => `${Math.round(line.rate) / 1e6} Mbit/s ${trafficText({ ...line, direction: 'out' })}`,
-  reach: reachOf,
-  lacks: (host) => lacksForQueues(host),
-  changes: (line, context) => holdBack(line, queueOf(line), context),
+  describe: (limit) => `${Math.round(limit.rate) / 1e6} Mbit/s ${trafficText({ ...limit, direction: 'out' })}`,
+  scope: trafficScopeOf,
+  missingPrerequisite: (host) => missingForQueues(host),
+  changes: (limit, context) => queueChanges(limit, queueOf(limit), context),
 };

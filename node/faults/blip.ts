@@ -4,17 +4,17 @@
 
 import { z } from 'zod';
 import { hasLabels, type Labels } from '../plan/fault-types.ts';
-import { dropOnPath, lacksForDrops } from '../scout/network/drops.ts';
-import { labelsShape, labelsText, narrowingKeys, reachOf, serviceText } from '../scout/network/options.ts';
-import type { HostFault } from './fault.ts';
+import { dropOnPath, missingForDrops } from '../scout/network/drops.ts';
+import { labelsSchema, labelsText, serviceText, trafficFilterFields, trafficScopeOf } from '../scout/network/options.ts';
+import type { HostFaultType } from './fault.ts';
 
-const sideShape = z
-  .union([z.union([z.string().min(1), z.number()]).transform((zone): Labels => ({ zone: String(zone) })), labelsShape])
+const sideSchema = z
+  .union([z.union([z.string().min(1), z.number()]).transform((zone): Labels => ({ zone: String(zone) })), labelsSchema])
   .meta({ description: 'A value of the zone label, or labels such as { region: eu }.' });
 
-const options = z.strictObject({ between: z.tuple([sideShape, sideShape]), ...narrowingKeys });
+const options = z.strictObject({ between: z.tuple([sideSchema, sideSchema]), ...trafficFilterFields });
 
-export const faultType: HostFault<z.output<typeof options>> = {
+export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'blip',
   actor: 'scout',
   summary: 'partitions two zones or regions from each other',
@@ -25,9 +25,9 @@ export const faultType: HostFault<z.output<typeof options>> = {
     const service = serviceText(blip);
     return `all traffic is dropped ${one === other ? `within ${one}` : `between ${one} and ${other}`}${service && ` (${service})`}`;
   },
-  reach: (blip) => reachOf({ ...blip, peers: blip.between }),
+  scope: (blip) => trafficScopeOf({ ...blip, peers: blip.between }),
   where: ({ between }) => between,
-  lacks: (host) => lacksForDrops(host),
+  missingPrerequisite: (host) => missingForDrops(host),
   changes({ between: [one, other], ...traffic }, context) {
     if (!hasLabels(context.labels, one)) return dropOnPath({ ...traffic, peers: [one] }, context);
     return dropOnPath({ ...traffic, peers: hasLabels(context.labels, other) ? [one, other] : [other] }, context);

@@ -6,44 +6,44 @@ import { lstatSync } from 'node:fs';
 import { z } from 'zod';
 import { formatDuration, parseDuration } from '../base/duration.ts';
 import { ok } from '../base/errors.ts';
-import { nameShape } from '../plan/option-shapes.ts';
-import { plainTextOf } from '../scout/actions.ts';
-import { textOf } from '../scout/processes.ts';
-import { lacksNothing, refuse, victimOf } from '../scout/victims.ts';
-import type { HostFault } from './fault.ts';
+import { nameSchema } from '../plan/option-shapes.ts';
+import { readPlainFile } from '../scout/actions.ts';
+import { readTextOrEmpty } from '../scout/processes.ts';
+import { faultRejection, noPrerequisites, targetProcessesOf } from '../scout/victims.ts';
+import type { HostFaultType } from './fault.ts';
 
 const stepMsOf = (text: string): number => (text.startsWith('-') ? -1 : 1) * (parseDuration(text.replace(/^[+-]/, '')) ?? 0);
 
 const options = z.strictObject({
-  process: nameShape,
+  process: nameSchema,
   by: z
     .string()
     .refine((text) => Math.abs(stepMsOf(text)) >= 1, 'expected an offset such as +1h or -30s, of at most one week')
     .transform(stepMsOf),
 });
 
-export const faultType: HostFault<z.output<typeof options>> = {
+export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'clock',
   actor: 'scout',
   summary: 'shifts the clock of a process that runs under libfaketime',
   options,
   example: { process: 'mixer', by: '+1h' },
   describe: ({ process, by }) => `the clock of ${process} is ${formatDuration(Math.abs(by))} ${by < 0 ? 'behind' : 'ahead'}`,
-  reach: ({ process }) => ({ processes: [process] }),
-  lacks: lacksNothing,
+  scope: ({ process }) => ({ processes: [process] }),
+  missingPrerequisite: noPrerequisites,
   async changes({ process, by }, context) {
-    const victim = victimOf(process, context);
+    const victim = targetProcessesOf(process, context);
     if (!victim.ok) return victim;
     const file = victim.value.named.clockFile;
     if (file === undefined)
-      return refuse(`${process} has no clockFile in scout.yaml`, 'set clockFile to the FAKETIME_TIMESTAMP_FILE of the process');
-    if (!victim.value.all.some(({ pid }) => textOf(`/proc/${pid}/maps`).includes('libfaketime')))
-      return refuse(
+      return faultRejection(`${process} has no clockFile in scout.yaml`, 'set clockFile to the FAKETIME_TIMESTAMP_FILE of the process');
+    if (!victim.value.all.some(({ pid }) => readTextOrEmpty(`/proc/${pid}/maps`).includes('libfaketime')))
+      return faultRejection(
         `${process} does not run under libfaketime`,
         `start it with libfaketime in LD_PRELOAD, FAKETIME_TIMESTAMP_FILE=${file} and FAKETIME_NO_CACHE=1`,
       );
-    const before = lstatSync(file, { throwIfNoEntry: false })?.isFile() ? plainTextOf(file) : '';
-    if (!/^[+-]\d+(\.\d+)?\s*$/.test(before)) return refuse(`${file} is not a file with an offset in seconds`, 'write +0 into it');
+    const before = lstatSync(file, { throwIfNoEntry: false })?.isFile() ? readPlainFile(file) : '';
+    if (!/^[+-]\d+(\.\d+)?\s*$/.test(before)) return faultRejection(`${file} is not a file with an offset in seconds`, 'write +0 into it');
     const offsetS = Number(before) + by / 1000;
     const ours = `${offsetS < 0 ? '' : '+'}${offsetS}`;
     const what = `the offset in ${file}`;

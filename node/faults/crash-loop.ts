@@ -3,10 +3,10 @@
 
 import { z } from 'zod';
 import { formatDuration } from '../base/duration.ts';
-import { durationShape, nameShape } from '../plan/option-shapes.ts';
+import { durationSchema, nameSchema } from '../plan/option-shapes.ts';
 import { withShortForm } from '../scout/network/options.ts';
-import { downAndUp, lacksNothing } from '../scout/victims.ts';
-import type { HostFault } from './fault.ts';
+import { noPrerequisites, restartChanges } from '../scout/victims.ts';
+import type { HostFaultType } from './fault.ts';
 
 /** Time needed to start the service, verify that it runs, and journal the next crash. */
 const UP_MS_MIN = 1000;
@@ -15,19 +15,19 @@ const options = withShortForm(
   'process',
   z.string(),
   z
-    .strictObject({ process: nameShape, every: durationShape.prefault('10s'), down: durationShape.prefault('1s') })
+    .strictObject({ process: nameSchema, every: durationSchema.prefault('10s'), down: durationSchema.prefault('1s') })
     .refine(({ every, down }) => every >= down + UP_MS_MIN, { path: ['every'], error: 'must be at least 1s longer than down' }),
 );
 
-export const faultType: HostFault<z.output<typeof options>> = {
+export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'crash-loop',
   actor: 'scout',
   summary: 'repeatedly kills and restarts a process or unit',
   options,
   example: { process: 'mixer', every: '2s' },
   describe: ({ process, every }) => `${process} crashes every ${formatDuration(every)}`,
-  reach: ({ process }) => ({ processes: [process] }),
-  lacks: lacksNothing,
-  rhythm: ({ every, down }) => ({ onMs: down, offMs: every - down }),
-  changes: ({ process }, context) => downAndUp(process, 'SIGKILL', context),
+  scope: ({ process }) => ({ processes: [process] }),
+  missingPrerequisite: noPrerequisites,
+  dutyCycle: ({ every, down }) => ({ onMs: down, offMs: every - down }),
+  changes: ({ process }, context) => restartChanges(process, 'SIGKILL', context),
 };

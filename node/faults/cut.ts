@@ -3,24 +3,24 @@
 // endpoint type defines what a cut does (`Endpoint.cut`).
 
 import { z } from 'zod';
-import { shareShape } from '../plan/option-shapes.ts';
-import { groupsShape, type Trouble, whoText } from '../plan/trouble.ts';
-import type { CallerFault } from './fault.ts';
+import { percentageSchema } from '../plan/option-shapes.ts';
+import { affectedCallersText, type ClientFault, groupsSchema } from '../plan/trouble.ts';
+import type { ClientFaultType } from './fault.ts';
 
 const options = z
-  .union([shareShape, z.strictObject({ share: shareShape.optional(), groups: groupsShape.optional() })])
-  .transform((written): Trouble => {
+  .union([percentageSchema, z.strictObject({ share: percentageSchema.optional(), groups: groupsSchema.optional() })])
+  .transform((written): ClientFault => {
     const { share = 1, groups = [] } = typeof written === 'number' ? { share: written } : written;
     return { groups, share, what: 'cut' };
   });
 
-export const faultType: CallerFault<Trouble> = {
+export const faultType: ClientFaultType<ClientFault> = {
   type: 'cut',
   actor: 'callers',
   summary: 'drops the connections of a fraction of the endpoints, which then reconnect as configured',
   options,
   example: '30%',
-  describe: (trouble) => `${whoText(trouble)} lose their connections`,
-  isMoment: () => true,
-  trouble: (trouble) => trouble,
+  describe: (trouble) => `${affectedCallersText(trouble)} lose their connections`,
+  isInstantaneous: () => true,
+  toClientFault: (trouble) => trouble,
 };

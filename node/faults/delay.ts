@@ -3,10 +3,10 @@
 
 import { z } from 'zod';
 import { formatDuration } from '../base/duration.ts';
-import { durationShape } from '../plan/option-shapes.ts';
-import { amountShape, narrowingKeys, peersShape, reachOf, trafficText, withShortForm } from '../scout/network/options.ts';
-import { holdBack, lacksForQueues, type Queue } from '../scout/network/queues.ts';
-import type { HostFault } from './fault.ts';
+import { durationSchema } from '../plan/option-shapes.ts';
+import { amountSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText, withShortForm } from '../scout/network/options.ts';
+import { type FaultQueue, missingForQueues, queueChanges } from '../scout/network/queues.ts';
+import type { HostFaultType } from './fault.ts';
 
 const DELAY_MS_MAX = 60_000;
 /** netem stores jitter as nanoseconds in 31 bits. */
@@ -18,13 +18,13 @@ const RATE_BPS = 100e9;
 
 const options = withShortForm(
   'by',
-  amountShape,
+  amountSchema,
   z
     .strictObject({
-      by: durationShape.refine((ms) => ms > 0 && ms <= DELAY_MS_MAX, `must be more than 0 and at most ${formatDuration(DELAY_MS_MAX)}`),
-      jitter: durationShape.refine((ms) => ms <= JITTER_MS_MAX, `at most ${formatDuration(JITTER_MS_MAX)}`).prefault('0s'),
-      peers: peersShape.optional(),
-      ...narrowingKeys,
+      by: durationSchema.refine((ms) => ms > 0 && ms <= DELAY_MS_MAX, `must be more than 0 and at most ${formatDuration(DELAY_MS_MAX)}`),
+      jitter: durationSchema.refine((ms) => ms <= JITTER_MS_MAX, `at most ${formatDuration(JITTER_MS_MAX)}`).prefault('0s'),
+      peers: peersSchema.optional(),
+      ...trafficFilterFields,
     })
     .refine(({ by, jitter }) => !(jitter > by), {
       path: ['jitter'],
@@ -33,12 +33,12 @@ const options = withShortForm(
 );
 type Delay = z.output<typeof options>;
 
-const queueOf = ({ by, jitter }: Delay): Queue => ({
+const queueOf = ({ by, jitter }: Delay): FaultQueue => ({
   rateBps: RATE_BPS,
   qdisc: `netem limit ${PACKETS_MAX} delay ${Math.round(by * 1000)}us ${Math.round(jitter * 1000)}us`,
 });
 
-export const faultType: HostFault<Delay> = {
+export const faultType: HostFaultType<Delay> = {
   type: 'delay',
   actor: 'scout',
   summary: 'delays the packets that a host sends, with optional jitter',
@@ -48,7 +48,7 @@ export const faultType: HostFault<Delay> = {
     const jitter = delay.jitter > 0 ? ` with ${formatDuration(delay.jitter)} jitter` : '';
     return `${formatDuration(delay.by)} delay${jitter} ${trafficText({ ...delay, direction: 'out' })}`;
   },
-  reach: reachOf,
-  lacks: (host) => lacksForQueues(host, 'netem'),
-  changes: (delay, context) => holdBack(delay, queueOf(delay), context),
+  scope: trafficScopeOf,
+  missingPrerequisite: (host) => missingForQueues(host, 'netem'),
+  changes: (delay, context) => queueChanges(delay, queueOf(delay), context),
 };

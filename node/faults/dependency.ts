@@ -4,20 +4,20 @@
 
 import { z } from 'zod';
 import { suggestion } from '../base/suggest.ts';
-import { nameShape } from '../plan/option-shapes.ts';
-import { cutService, lacksForMode } from '../scout/network/drops.ts';
+import { nameSchema } from '../plan/option-shapes.ts';
+import { blockService, missingForMode } from '../scout/network/drops.ts';
 import {
-  modeShape,
+  modeSchema,
   modeText,
-  peersShape,
+  peersSchema,
   peersText,
-  portsShape,
-  protocolShape,
-  reachOf,
+  portsSchema,
+  protocolSchema,
   serviceText,
+  trafficScopeOf,
   withShortForm,
 } from '../scout/network/options.ts';
-import type { HostFault } from './fault.ts';
+import type { HostFaultType } from './fault.ts';
 
 const KNOWN_PORTS = new Map<string, (number | string)[]>([
   ['cassandra', [9042, 9142, 9160]],
@@ -40,21 +40,21 @@ const options = withShortForm(
   'name',
   z.string(),
   z.strictObject({
-    name: nameShape.meta({ description: `${[...KNOWN_PORTS.keys()].join(', ')}; or any name, with ports.` }),
-    ports: portsShape.optional(),
-    protocol: protocolShape.default('tcp'),
-    peers: peersShape.prefault('all'),
-    mode: modeShape.default('silent'),
+    name: nameSchema.meta({ description: `${[...KNOWN_PORTS.keys()].join(', ')}; or any name, with ports.` }),
+    ports: portsSchema.optional(),
+    protocol: protocolSchema.default('tcp'),
+    peers: peersSchema.prefault('all'),
+    mode: modeSchema.default('silent'),
   }),
 ).transform((written, context) => {
   const { name } = written;
-  const ports = written.ports ?? portsShape.safeParse(KNOWN_PORTS.get(name.toLowerCase())).data;
+  const ports = written.ports ?? portsSchema.safeParse(KNOWN_PORTS.get(name.toLowerCase())).data;
   if (ports !== undefined) return { ...written, ports };
   context.addIssue(`no default ports for ${name}: use { name: ${name}, ports: ... }; ${suggestion(name, [...KNOWN_PORTS.keys()])}`);
   return z.NEVER;
 });
 
-export const faultType: HostFault<z.output<typeof options>> = {
+export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'dependency',
   actor: 'scout',
   summary: 'makes a named data store or broker time out or refuse connections',
@@ -64,7 +64,7 @@ export const faultType: HostFault<z.output<typeof options>> = {
     const at = service.peers === 'all' ? '' : ` at ${peersText(service.peers)}`;
     return `${service.name} (${serviceText(service)}${at}) ${modeText(service.mode)}`;
   },
-  reach: reachOf,
-  lacks: lacksForMode,
-  changes: (service, context) => cutService(service, service.mode, context),
+  scope: trafficScopeOf,
+  missingPrerequisite: missingForMode,
+  changes: (service, context) => blockService(service, service.mode, context),
 };

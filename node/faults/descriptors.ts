@@ -5,14 +5,18 @@
 import { readdirSync } from 'node:fs';
 import { z } from 'zod';
 import { ok } from '../base/errors.ts';
-import { nameShape } from '../plan/option-shapes.ts';
+import { nameSchema } from '../plan/option-shapes.ts';
 import { limitFiles } from '../scout/actions.ts';
 import { withShortForm } from '../scout/network/options.ts';
 import { softFileLimitOf } from '../scout/processes.ts';
-import { lacksUtility, refuse, victimOf } from '../scout/victims.ts';
-import type { HostFault } from './fault.ts';
+import { faultRejection, missingUtility, targetProcessesOf } from '../scout/victims.ts';
+import type { HostFaultType } from './fault.ts';
 
-const options = withShortForm('process', z.string(), z.strictObject({ process: nameShape, leave: z.int().min(0).max(100_000).default(0) }));
+const options = withShortForm(
+  'process',
+  z.string(),
+  z.strictObject({ process: nameSchema, leave: z.int().min(0).max(100_000).default(0) }),
+);
 
 /** Returns the limit below which `leave` descriptor numbers are free. */
 function limitLeaving(pid: number, leave: number): number {
@@ -22,17 +26,17 @@ function limitLeaving(pid: number, leave: number): number {
   return limit;
 }
 
-export const faultType: HostFault<z.output<typeof options>> = {
+export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'descriptors',
   actor: 'scout',
   summary: 'makes a process or unit run out of file descriptors',
   options,
   example: 'mixer',
   describe: ({ process, leave }) => `${process} can open ${leave === 0 ? 'no' : `only ${leave}`} more files or connections`,
-  reach: ({ process }) => ({ processes: [process] }),
-  lacks: (host) => lacksUtility(host, 'prlimit'),
+  scope: ({ process }) => ({ processes: [process] }),
+  missingPrerequisite: (host) => missingUtility(host, 'prlimit'),
   async changes({ process, leave }, context) {
-    const victim = victimOf(process, context);
+    const victim = targetProcessesOf(process, context);
     if (!victim.ok) return victim;
     const { named, all } = victim.value;
     const sinceTicks = Number(all.at(-1)?.startTicks);
@@ -51,6 +55,6 @@ export const faultType: HostFault<z.output<typeof options>> = {
     });
     return changes.length > 0
       ? ok(changes)
-      : refuse(`${process} already has no more than ${leave} descriptors left`, 'use a smaller value for leave, or wait');
+      : faultRejection(`${process} already has no more than ${leave} descriptors left`, 'use a smaller value for leave, or wait');
   },
 };

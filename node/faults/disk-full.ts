@@ -5,14 +5,14 @@ import { readdirSync, statfsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { ok } from '../base/errors.ts';
-import { absolutePathShape, sizeShape } from '../plan/option-shapes.ts';
+import { absolutePathSchema, sizeSchema } from '../plan/option-shapes.ts';
 import { formatBytes } from '../report/units.ts';
 import { isWritable } from '../scout/cgroups.ts';
 import { withShortForm } from '../scout/network/options.ts';
-import { lacksUtility, realFolderOf, refuse } from '../scout/victims.ts';
-import type { HostFault } from './fault.ts';
+import { faultRejection, missingUtility, realFolderOf } from '../scout/victims.ts';
+import type { HostFaultType } from './fault.ts';
 
-const options = withShortForm('path', z.string(), z.strictObject({ path: absolutePathShape, leave: sizeShape.prefault('0B') }));
+const options = withShortForm('path', z.string(), z.strictObject({ path: absolutePathSchema, leave: sizeSchema.prefault('0B') }));
 
 /** Space that the scout needs for its own store and log. Healing needs none. */
 const SCOUT_BYTES = 50e6;
@@ -25,28 +25,29 @@ function wouldStarveScout(folder: string, leaveBytes: number): boolean {
   return leaveBytes + reserveBytes < SCOUT_BYTES && open.some((file) => file?.isFile() && file.dev === dev);
 }
 
-export const faultType: HostFault<z.output<typeof options>> = {
+export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'disk-full',
   actor: 'scout',
   summary: 'fills the file system of a folder',
   options,
   example: '/srv/recordings',
   describe: ({ path, leave }) => `the disk of ${path} is full${leave === 0 ? '' : ` except for ${formatBytes(leave)}`}`,
-  reach: ({ path }) => ({ paths: [path] }),
-  lacks: (host) => lacksUtility(host, 'fallocate'),
+  scope: ({ path }) => ({ paths: [path] }),
+  missingPrerequisite: (host) => missingUtility(host, 'fallocate'),
   async changes({ path, leave }, context) {
     const folder = realFolderOf(path, context);
     if (!folder.ok) return folder;
-    if (!isWritable(folder.value)) return refuse(`the scout has no permission to write to ${path}`, 'choose another folder on that disk');
+    if (!isWritable(folder.value))
+      return faultRejection(`the scout has no permission to write to ${path}`, 'choose another folder on that disk');
     const { blocks, bavail, bsize } = statfsSync(folder.value);
-    if (blocks === 0) return refuse(`the file system of ${path} has no size and cannot be filled`, 'choose a folder on a disk');
+    if (blocks === 0) return faultRejection(`the file system of ${path} has no size and cannot be filled`, 'choose a folder on a disk');
     if (bavail * bsize <= leave)
-      return refuse(
+      return faultRejection(
         `nothing to fill: the disk of ${path} has only ${formatBytes(bavail * bsize)} free`,
         'use a smaller value for leave, or free some space',
       );
     if (wouldStarveScout(folder.value, leave))
-      return refuse(
+      return faultRejection(
         `the scout keeps its own files on the disk of ${path}`,
         'add leave: 50MB, or move its --data folder and its output to another disk',
       );

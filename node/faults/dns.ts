@@ -3,27 +3,27 @@
 // Unix sockets.
 
 import { z } from 'zod';
-import { cutService, lacksForMode } from '../scout/network/drops.ts';
-import { modeShape, modeText, peersShape, peersText, portsShape, reachOf, withShortForm } from '../scout/network/options.ts';
-import type { HostFault } from './fault.ts';
+import { blockService, missingForMode } from '../scout/network/drops.ts';
+import { modeSchema, modeText, peersSchema, peersText, portsSchema, trafficScopeOf, withShortForm } from '../scout/network/options.ts';
+import type { HostFaultType } from './fault.ts';
 
 /** Plain DNS, and DNS over TLS or QUIC. */
 const PORTS = [53, 853];
 
 const options = withShortForm(
   'mode',
-  modeShape,
-  z.strictObject({ mode: modeShape.default('silent'), peers: peersShape.prefault('all'), ports: portsShape.prefault(PORTS) }),
+  modeSchema,
+  z.strictObject({ mode: modeSchema.default('silent'), peers: peersSchema.prefault('all'), ports: portsSchema.prefault(PORTS) }),
 );
 
-export const faultType: HostFault<z.output<typeof options>> = {
+export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'dns',
   actor: 'scout',
   summary: 'makes name servers time out or refuse queries',
   options,
   example: 'silent',
   describe: ({ peers, mode }) => `DNS${peers === 'all' ? '' : ` at ${peersText(peers)}`} ${modeText(mode)}`,
-  reach: reachOf,
-  lacks: lacksForMode,
-  changes: (dns, context) => cutService(dns, dns.mode, context),
+  scope: trafficScopeOf,
+  missingPrerequisite: missingForMode,
+  changes: (dns, context) => blockService(dns, dns.mode, context),
 };

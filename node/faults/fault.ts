@@ -5,13 +5,13 @@
 
 import type { z } from 'zod';
 import type { Result } from '../base/errors.ts';
-import type { Surroundings } from '../goblin/types.ts';
+import type { PeerContext } from '../goblin/types.ts';
 import type { Labels } from '../plan/fault-types.ts';
-import type { Trouble } from '../plan/trouble.ts';
+import type { ClientFault } from '../plan/trouble.ts';
 import type { ScoutFile } from '../scout/allow-file.ts';
-import type { Finder, FoundProcess } from '../scout/processes.ts';
+import type { FoundProcess, ProcessFinder } from '../scout/processes.ts';
 
-interface Described<Options> {
+interface FaultTypeBase<Options> {
   /** The key in a scenario: `dependency: zookeeper`. */
   readonly type: string;
   readonly summary: string;
@@ -22,14 +22,14 @@ interface Described<Options> {
   /** Returns a short description for fault schedules and reports, such as "mixer is killed". It is part of the plan hash. */
   describe(options: Options): string;
   /** Returns true if the fault is instantaneous and needs no `for`. */
-  isMoment?(options: Options): boolean;
+  isInstantaneous?(options: Options): boolean;
 }
 
 /**
  * The resources that a fault affects, which `scout.yaml` must allow. They depend only on the options, so that `plan`
  * can check them too.
  */
-export interface Reach {
+export interface FaultScope {
   /** Names that `scout.yaml` gives to processes and units. */
   readonly processes?: readonly string[];
   /** `all` means any port. */
@@ -41,13 +41,13 @@ export interface Reach {
 }
 
 /** A program and its arguments, run without a shell. */
-export interface Run {
+export interface HostCommand {
   readonly run: readonly string[];
   readonly input?: string;
 }
 
 /** The CPU or memory that a hog process consumes. The process also ends when the watchdog does. */
-export type Appetite = { readonly cores: number; readonly load: number } | { readonly bytes: number; readonly overMs: number };
+export type HogLoad = { readonly cores: number; readonly load: number } | { readonly bytes: number; readonly overMs: number };
 
 /**
  * A soft limit on open files, for a process and for any process that has inherited it since `sinceTicks`. `kin` finds
@@ -55,36 +55,36 @@ export type Appetite = { readonly cores: number; readonly load: number } | { rea
  */
 export interface FileLimit {
   readonly of: FoundProcess;
-  readonly kin: Finder;
+  readonly kin: ProcessFinder;
   readonly sinceTicks: number;
   readonly soft: number;
 }
 
-export type Action =
-  | Run
+export type HostAction =
+  | HostCommand
   /** Sends a signal. Fails if none of the processes exists anymore. */
   | { readonly signal: NodeJS.Signals; readonly to: readonly FoundProcess[] }
   /**
    * Starts a service that outlives the scout. The remaining processes of `after` are killed first, and nothing is
    * started if `unless` then finds a process.
    */
-  | { readonly start: readonly string[]; readonly after: readonly FoundProcess[]; readonly unless: Finder }
+  | { readonly start: readonly string[]; readonly after: readonly FoundProcess[]; readonly unless: ProcessFinder }
   /** Writes to an existing file. */
   | { readonly write: string; readonly text: string }
   /** Creates a file that takes up the free space of its file system. */
   | { readonly fill: string; readonly leaveBytes: number }
   | { readonly remove: string }
   /** Starts a hog process. `cgroups` are the folders of the cgroups that it joins. */
-  | { readonly hog: Appetite; readonly cgroups: readonly string[] }
+  | { readonly hog: HogLoad; readonly cgroups: readonly string[] }
   /** Kills all processes that were started with this tag. */
   | { readonly endMarked: string }
   | { readonly lift: FileLimit; readonly toSoft: number };
 
-export type Check =
+export type HostCheck =
   /** Passes if the program succeeds and its output does not contain `lacks`. */
-  | (Run & { readonly lacks?: string })
+  | (HostCommand & { readonly lacks?: string })
   | { readonly notStopped: FoundProcess }
-  | { readonly runs: Finder; readonly after: readonly FoundProcess[] }
+  | { readonly runs: ProcessFinder; readonly after: readonly FoundProcess[] }
   /** Also passes if the file does not exist. */
   | { readonly file: string; readonly lacksLine: string }
   | { readonly noFile: string }
@@ -92,14 +92,14 @@ export type Check =
   | { readonly noneUnder: FileLimit };
 
 /** One change to a host, as stored in the journal. Changes are applied in order and undone in reverse order. */
-export interface Change {
+export interface HostChange {
   /** Description of the changed object, such as "nft table inet quilt_3f2a". */
   readonly what: string;
-  readonly make: readonly Action[];
+  readonly make: readonly HostAction[];
   /** Skipped if `isGone` already passes, because whatever exists then belongs to another owner. */
-  readonly undo: readonly Action[];
+  readonly undo: readonly HostAction[];
   /** Verifies that the change is gone. If null, it cannot be verified, so `undo` always runs and must succeed. */
-  readonly isGone: Check | null;
+  readonly isGone: HostCheck | null;
   /** Set for changes that take effect some time after `make`, during which `isGone` could still pass. */
   readonly isAlwaysUndone?: boolean;
   /** Allows `isGone` as much time as a service needs to start. */
@@ -115,13 +115,13 @@ export interface Change {
 }
 
 /** Read-only access to the host. */
-export interface Host {
+export interface HostProbe {
   /** Runs a program that changes nothing. `code` is null if the program does not exist. */
-  ask(run: Run): Promise<{ readonly code: number | null; readonly out: string; readonly err: string }>;
+  query(run: HostCommand): Promise<{ readonly code: number | null; readonly out: string; readonly err: string }>;
 }
 
-export interface HostContext extends Surroundings {
-  readonly host: Host;
+export interface HostFaultContext extends PeerContext {
+  readonly host: HostProbe;
   /** The scout's configuration, already checked to allow everything in the fault's scope. */
   readonly file: ScoutFile;
   /** Identifies the objects that this task creates: `quilt_` followed by hex digits, unique per task. */
@@ -130,30 +130,30 @@ export interface HostContext extends Surroundings {
   readonly seed: number;
 }
 
-export interface HostFault<Options> extends Described<Options> {
+export interface HostFaultType<Options> extends FaultTypeBase<Options> {
   readonly actor: 'scout';
-  reach(options: Options): Reach;
+  scope(options: Options): FaultScope;
   /** For faults whose options select the hosts. All matching hosts are affected, instead of those chosen by `where` and `pick`. */
   where?(options: Options): readonly Labels[];
   /** Returns the prerequisite that this host lacks, with a hint, or null if it has everything. */
-  lacks(host: Host, options: Options): Promise<string | null>;
+  missingPrerequisite(host: HostProbe, options: Options): Promise<string | null>;
   /** For faults that are applied and undone in cycles. `changes` is called again for each cycle. */
-  rhythm?(options: Options): { readonly onMs: number; readonly offMs: number } | null;
-  changes(options: Options, context: HostContext): Promise<Result<readonly Change[]>>;
+  dutyCycle?(options: Options): { readonly onMs: number; readonly offMs: number } | null;
+  changes(options: Options, context: HostFaultContext): Promise<Result<readonly HostChange[]>>;
 }
 
 /** A client-side fault, applied by the workers of all matching load nodes. */
-export interface CallerFault<Options> extends Described<Options> {
+export interface ClientFaultType<Options> extends FaultTypeBase<Options> {
   readonly actor: 'callers';
-  trouble(options: Options): Trouble;
+  toClientFault(options: Options): ClientFault;
 }
 
 /** A fault of the swarm itself: a node fails without notice. */
-export interface SwarmFault<Options> extends Described<Options> {
+export interface SwarmFaultType<Options> extends FaultTypeBase<Options> {
   readonly actor: 'node' | 'coordinator';
 }
 
-export type FaultType<Options = unknown> = HostFault<Options> | CallerFault<Options> | SwarmFault<Options>;
+export type FaultType<Options = unknown> = HostFaultType<Options> | ClientFaultType<Options> | SwarmFaultType<Options>;
 
 /** Sorted by type. */
 export type FaultRegistry = ReadonlyMap<string, FaultType>;

@@ -3,28 +3,28 @@
 
 import { z } from 'zod';
 import { formatDuration } from '../base/duration.ts';
-import { durationShape } from '../plan/option-shapes.ts';
-import { dropOnPath, lacksForDrops } from '../scout/network/drops.ts';
-import { directionShape, narrowingKeys, peersShape, reachOf, trafficText } from '../scout/network/options.ts';
-import type { HostFault } from './fault.ts';
+import { durationSchema } from '../plan/option-shapes.ts';
+import { dropOnPath, missingForDrops } from '../scout/network/drops.ts';
+import { directionSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText } from '../scout/network/options.ts';
+import type { HostFaultType } from './fault.ts';
 
 /** Each phase writes to disk and starts programs, so shorter phases could not be timed accurately. */
-const TURN_MS_MIN = 500;
-const turnShape = durationShape.refine((ms) => ms >= TURN_MS_MIN, `at least ${TURN_MS_MIN}ms; use loss for shorter gaps`);
+const PHASE_MS_MIN = 500;
+const phaseSchema = durationSchema.refine((ms) => ms >= PHASE_MS_MIN, `at least ${PHASE_MS_MIN}ms; use loss for shorter gaps`);
 
 const options = z
-  .strictObject({ down: turnShape, up: turnShape, from: peersShape.optional(), direction: directionShape, ...narrowingKeys })
+  .strictObject({ down: phaseSchema, up: phaseSchema, from: peersSchema.optional(), direction: directionSchema, ...trafficFilterFields })
   .transform(({ from, ...rest }) => ({ peers: from, ...rest }));
 
-export const faultType: HostFault<z.output<typeof options>> = {
+export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'flap',
   actor: 'scout',
   summary: 'an intermittent network partition',
   options,
   example: { down: '2s', up: '3s' },
   describe: (flap) => `alternately ${formatDuration(flap.down)} down and ${formatDuration(flap.up)} up, ${trafficText(flap)}`,
-  reach: reachOf,
-  lacks: (host) => lacksForDrops(host),
-  rhythm: ({ down, up }) => ({ onMs: down, offMs: up }),
+  scope: trafficScopeOf,
+  missingPrerequisite: (host) => missingForDrops(host),
+  dutyCycle: ({ down, up }) => ({ onMs: down, offMs: up }),
   changes: dropOnPath,
 };

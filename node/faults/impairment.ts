@@ -3,19 +3,19 @@
 // packets.
 
 import { z } from 'zod';
-import { type Conditions, checkImpairment, impairmentOf, impairmentShape, percentText, presetShape } from '../plan/impairment.ts';
-import { groupsShape, whoText } from '../plan/trouble.ts';
-import type { CallerFault } from './fault.ts';
+import { checkImpairment, impairmentOf, impairmentSchema, type LinkConditions, percentText, presetSchema } from '../plan/impairment.ts';
+import { affectedCallersText, groupsSchema } from '../plan/trouble.ts';
+import type { ClientFaultType } from './fault.ts';
 
-const inFull = impairmentShape.extend({ groups: groupsShape.optional() }).superRefine(checkImpairment);
-type Options = z.output<typeof inFull>;
+const longFormSchema = impairmentSchema.extend({ groups: groupsSchema.optional() }).superRefine(checkImpairment);
+type Options = z.output<typeof longFormSchema>;
 
-const whoOf = ({ groups = [], share = 1 }: Options) => ({ groups, share });
+const selectionOf = ({ groups = [], share = 1 }: Options) => ({ groups, share });
 
-function conditionsText(conditions: Conditions | null): string {
+function conditionsText(conditions: LinkConditions | null): string {
   if (conditions === null) return '';
   const { loss, bursts, delayMs, jitterMs, reorder, duplicate, rateBps } = conditions;
-  const words = [
+  const phrases = [
     loss > 0 && `${percentText(loss)} loss`,
     bursts !== null && `bursts of ${bursts.lengthMs} ms`,
     delayMs > 0 && `${delayMs} ms delay`,
@@ -24,24 +24,24 @@ function conditionsText(conditions: Conditions | null): string {
     duplicate > 0 && `${percentText(duplicate)} duplicated`,
     rateBps !== null && `${rateBps / 1000} kbit/s`,
   ];
-  return words.filter(Boolean).join(', ');
+  return phrases.filter(Boolean).join(', ');
 }
 
 function networkText(options: Options): string {
-  const { preset, groups: _groups, share: _share, ...figures } = options;
-  if (preset !== undefined && Object.keys(figures).length === 0) return preset;
+  const { preset, groups: _groups, share: _share, ...overrides } = options;
+  if (preset !== undefined && Object.keys(overrides).length === 0) return preset;
   const impairment = impairmentOf(options);
   const up = conditionsText(impairment.up);
   const down = conditionsText(impairment.down);
   return up === down ? `${up} each way` : [up && `${up} up`, down && `${down} down`].filter(Boolean).join('; ');
 }
 
-export const faultType: CallerFault<Options> = {
+export const faultType: ClientFaultType<Options> = {
   type: 'impairment',
   actor: 'callers',
   summary: 'adds loss, delay, jitter or a bandwidth limit to the last mile of a fraction of the endpoints',
-  options: z.union([presetShape, inFull]).transform((written) => (typeof written === 'string' ? { preset: written } : written)),
+  options: z.union([presetSchema, longFormSchema]).transform((written) => (typeof written === 'string' ? { preset: written } : written)),
   example: { share: '20%', loss: '5%', delay: '80ms' },
-  describe: (options) => `the network of ${whoText(whoOf(options))}: ${networkText(options)}`,
-  trouble: (options) => ({ ...whoOf(options), what: impairmentOf(options) }),
+  describe: (options) => `the network of ${affectedCallersText(selectionOf(options))}: ${networkText(options)}`,
+  toClientFault: (options) => ({ ...selectionOf(options), what: impairmentOf(options) }),
 };

@@ -3,29 +3,29 @@
 
 import { z } from 'zod';
 import { ok } from '../base/errors.ts';
-import { nameShape } from '../plan/option-shapes.ts';
+import { nameSchema } from '../plan/option-shapes.ts';
 import { withShortForm } from '../scout/network/options.ts';
-import { lacksNothing, victimOf } from '../scout/victims.ts';
-import type { HostFault } from './fault.ts';
+import { noPrerequisites, targetProcessesOf } from '../scout/victims.ts';
+import type { HostFaultType } from './fault.ts';
 
 const options = withShortForm(
   'process',
   z.string(),
-  z.strictObject({ process: nameShape, signal: z.enum(['KILL', 'TERM', 'INT', 'ABRT', 'SEGV']).default('KILL') }),
+  z.strictObject({ process: nameSchema, signal: z.enum(['KILL', 'TERM', 'INT', 'ABRT', 'SEGV']).default('KILL') }),
 );
 
-export const faultType: HostFault<z.output<typeof options>> = {
+export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'kill',
   actor: 'scout',
   summary: 'kills a process or unit, and leaves recovery to its supervisor',
   options,
   example: 'mixer',
   describe: ({ process, signal }) => `${process} ${signal === 'KILL' ? 'is killed' : `gets SIG${signal}`}`,
-  isMoment: () => true,
-  reach: ({ process }) => ({ processes: [process] }),
-  lacks: lacksNothing,
+  isInstantaneous: () => true,
+  scope: ({ process }) => ({ processes: [process] }),
+  missingPrerequisite: noPrerequisites,
   async changes({ process, signal }, context) {
-    const victim = victimOf(process, context);
+    const victim = targetProcessesOf(process, context);
     if (!victim.ok) return victim;
     const { what, all } = victim.value;
     return ok([{ what, make: [{ signal: `SIG${signal}`, to: all }], undo: [], isGone: null, holds: `the process ${process}` }]);

@@ -2,9 +2,9 @@
 // that was suspended. The other voters elect a successor within a few seconds. The node applies this fault to itself.
 
 import { z } from 'zod';
-import type { SwarmFault } from './fault.ts';
+import type { SwarmFaultType } from './fault.ts';
 
-export const faultType: SwarmFault<true> = {
+export const faultType: SwarmFaultType<true> = {
   type: 'lose-coordinator',
   actor: 'coordinator',
   summary: 'pauses the coordinator, so that the other nodes elect a successor',

@@ -2,14 +2,14 @@
 // died. The scenario's `onNodeLoss` determines what happens next. The node applies this fault to itself.
 
 import { z } from 'zod';
-import type { SwarmFault } from './fault.ts';
+import type { SwarmFaultType } from './fault.ts';
 
-export const faultType: SwarmFault<true> = {
+export const faultType: SwarmFaultType<true> = {
   type: 'lose-node',
   actor: 'node',
   summary: 'terminates a load node and its endpoints without notice',
   options: z.literal(true),
   example: true,
   describe: () => 'a load node is lost',
-  isMoment: () => true,
+  isInstantaneous: () => true,
 };

@@ -2,30 +2,38 @@
 // random, so the run's seed does not reproduce the selection.
 
 import { z } from 'zod';
-import { shareShape } from '../plan/option-shapes.ts';
-import { dropOnPath, lacksForDrops } from '../scout/network/drops.ts';
-import { amountShape, directionShape, narrowingKeys, peersShape, reachOf, trafficText, withShortForm } from '../scout/network/options.ts';
-import type { HostFault } from './fault.ts';
+import { percentageSchema } from '../plan/option-shapes.ts';
+import { dropOnPath, missingForDrops } from '../scout/network/drops.ts';
+import {
+  amountSchema,
+  directionSchema,
+  peersSchema,
+  trafficFilterFields,
+  trafficScopeOf,
+  trafficText,
+  withShortForm,
+} from '../scout/network/options.ts';
+import type { HostFaultType } from './fault.ts';
 
 const options = withShortForm(
   'share',
-  amountShape,
+  amountSchema,
   z.strictObject({
-    share: shareShape.refine((share) => share >= 1e-5, 'at least 0.001%'),
-    peers: peersShape.optional(),
-    direction: directionShape,
-    ...narrowingKeys,
+    share: percentageSchema.refine((share) => share >= 1e-5, 'at least 0.001%'),
+    peers: peersSchema.optional(),
+    direction: directionSchema,
+    ...trafficFilterFields,
   }),
 );
 
-export const faultType: HostFault<z.output<typeof options>> = {
+export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'loss',
   actor: 'scout',
   summary: "drops a fraction of a host's packets",
   options,
   example: '10%',
   describe: (loss) => `${Number((loss.share * 100).toFixed(4))}% loss ${trafficText(loss)}`,
-  reach: reachOf,
-  lacks: (host, { share }) => lacksForDrops(host, share),
+  scope: trafficScopeOf,
+  missingPrerequisite: (host, { share }) => missingForDrops(host, share),
   changes: (loss, context) => dropOnPath(loss, context, loss.share),
 };

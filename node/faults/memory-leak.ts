@@ -3,31 +3,31 @@
 // ends the fault.
 
 import { z } from 'zod';
-import { durationShape, nameShape, sizeShape } from '../plan/option-shapes.ts';
+import { durationSchema, nameSchema, sizeSchema } from '../plan/option-shapes.ts';
 import { formatBytes } from '../report/units.ts';
 import { hogChanges } from '../scout/cgroups.ts';
 import { withShortForm } from '../scout/network/options.ts';
-import { lacksNothing } from '../scout/victims.ts';
-import type { HostFault } from './fault.ts';
+import { noPrerequisites } from '../scout/victims.ts';
+import type { HostFaultType } from './fault.ts';
 
 const options = withShortForm(
   'size',
   z.string(),
   z.strictObject({
-    size: sizeShape.refine((bytes) => bytes >= 1e6, 'at least 1MB'),
-    over: durationShape.optional(),
-    within: nameShape.optional(),
+    size: sizeSchema.refine((bytes) => bytes >= 1e6, 'at least 1MB'),
+    over: durationSchema.optional(),
+    within: nameSchema.optional(),
   }),
 );
 
-export const faultType: HostFault<z.output<typeof options>> = {
+export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'memory-leak',
   actor: 'scout',
   summary: 'consumes a growing amount of memory, next to a service or within its cgroup',
   options,
   example: { size: '50MB', within: 'mixer' },
   describe: ({ size, within }) => `a memory leak of ${formatBytes(size)}${within === undefined ? '' : ` within ${within}`}`,
-  reach: ({ within }) => ({ processes: within === undefined ? [] : [within] }),
-  lacks: lacksNothing,
+  scope: ({ within }) => ({ processes: within === undefined ? [] : [within] }),
+  missingPrerequisite: noPrerequisites,
   changes: async ({ size, over, within }, context) => hogChanges({ bytes: size, overMs: over ?? context.forMs / 2 }, within, context),
 };

@@ -3,24 +3,24 @@
 // partition through its own timeouts.
 
 import { z } from 'zod';
-import { dropOnPath, lacksForDrops } from '../scout/network/drops.ts';
-import { directionShape, narrowingKeys, peersShape, reachOf, trafficText, withShortForm } from '../scout/network/options.ts';
-import type { HostFault } from './fault.ts';
+import { dropOnPath, missingForDrops } from '../scout/network/drops.ts';
+import { directionSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText, withShortForm } from '../scout/network/options.ts';
+import type { HostFaultType } from './fault.ts';
 
 const options = withShortForm(
   'from',
   z.union([z.string(), z.array(z.unknown())]),
-  z.strictObject({ from: peersShape, direction: directionShape, ...narrowingKeys }),
+  z.strictObject({ from: peersSchema, direction: directionSchema, ...trafficFilterFields }),
 ).transform(({ from, ...rest }) => ({ peers: from, ...rest }));
 
-export const faultType: HostFault<z.output<typeof options>> = {
+export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'partition',
   actor: 'scout',
   summary: 'partitions a host from addresses, names or labels, in one or both directions',
   options,
   example: { from: '192.0.2.0/24' },
   describe: (traffic) => `all traffic is dropped ${trafficText(traffic)}`,
-  reach: reachOf,
-  lacks: (host) => lacksForDrops(host),
+  scope: trafficScopeOf,
+  missingPrerequisite: (host) => missingForDrops(host),
   changes: dropOnPath,
 };

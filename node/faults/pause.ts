@@ -3,28 +3,28 @@
 
 import { z } from 'zod';
 import { ok } from '../base/errors.ts';
-import { nameShape } from '../plan/option-shapes.ts';
+import { nameSchema } from '../plan/option-shapes.ts';
 import { withShortForm } from '../scout/network/options.ts';
 import { isStopped } from '../scout/processes.ts';
-import { lacksNothing, refuse, victimOf } from '../scout/victims.ts';
-import type { HostFault } from './fault.ts';
+import { faultRejection, noPrerequisites, targetProcessesOf } from '../scout/victims.ts';
+import type { HostFaultType } from './fault.ts';
 
-const options = withShortForm('process', z.string(), z.strictObject({ process: nameShape }));
+const options = withShortForm('process', z.string(), z.strictObject({ process: nameSchema }));
 
-export const faultType: HostFault<z.output<typeof options>> = {
+export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'pause',
   actor: 'scout',
   summary: 'pauses a process or unit',
   options,
   example: 'mixer',
   describe: ({ process }) => `${process} is paused`,
-  reach: ({ process }) => ({ processes: [process] }),
-  lacks: lacksNothing,
+  scope: ({ process }) => ({ processes: [process] }),
+  missingPrerequisite: noPrerequisites,
   async changes({ process }, context) {
-    const victim = victimOf(process, context);
+    const victim = targetProcessesOf(process, context);
     if (!victim.ok) return victim;
     const awake = victim.value.all.filter((each) => !isStopped(each));
-    if (awake.length === 0) return refuse(`${process} is already stopped`, 'wait until it resumes');
+    if (awake.length === 0) return faultRejection(`${process} is already stopped`, 'wait until it resumes');
     return ok(
       awake.map((on) => ({
         what: `${process} (process ${on.pid})`,

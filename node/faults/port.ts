@@ -2,33 +2,33 @@
 // break with their next packet. The same port on other hosts stays reachable; use `dependency` to block that.
 
 import { z } from 'zod';
-import { closeOwnPorts, lacksForMode } from '../scout/network/drops.ts';
+import { closeOwnPorts, missingForMode } from '../scout/network/drops.ts';
 import {
-  modeShape,
+  modeSchema,
   modeText,
-  portShape,
-  portsShape,
-  protocolShape,
-  reachOf,
+  portSchema,
+  portsSchema,
+  protocolSchema,
   serviceText,
+  trafficScopeOf,
   withShortForm,
 } from '../scout/network/options.ts';
-import type { HostFault } from './fault.ts';
+import type { HostFaultType } from './fault.ts';
 
 const options = withShortForm(
   'ports',
-  z.union([portShape, z.array(portShape)]),
-  z.strictObject({ ports: portsShape, protocol: protocolShape.optional(), mode: modeShape.default('refusing') }),
+  z.union([portSchema, z.array(portSchema)]),
+  z.strictObject({ ports: portsSchema, protocol: protocolSchema.optional(), mode: modeSchema.default('refusing') }),
 );
 
-export const faultType: HostFault<z.output<typeof options>> = {
+export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'port',
   actor: 'scout',
   summary: 'closes ports of a host',
   options,
   example: 5060,
   describe: (port) => `the host ${modeText(port.mode)} on ${serviceText(port)}`,
-  reach: reachOf,
-  lacks: lacksForMode,
+  scope: trafficScopeOf,
+  missingPrerequisite: missingForMode,
   changes: (port, context) => closeOwnPorts(port, port.mode, context),
 };

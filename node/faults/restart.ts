@@ -3,25 +3,25 @@
 // started twice.
 
 import { z } from 'zod';
-import { nameShape } from '../plan/option-shapes.ts';
+import { nameSchema } from '../plan/option-shapes.ts';
 import { withShortForm } from '../scout/network/options.ts';
-import { downAndUp, lacksNothing } from '../scout/victims.ts';
-import type { HostFault } from './fault.ts';
+import { noPrerequisites, restartChanges } from '../scout/victims.ts';
+import type { HostFaultType } from './fault.ts';
 
 const options = withShortForm(
   'process',
   z.string(),
-  z.strictObject({ process: nameShape, signal: z.enum(['TERM', 'KILL']).default('TERM') }),
+  z.strictObject({ process: nameSchema, signal: z.enum(['TERM', 'KILL']).default('TERM') }),
 );
 
-export const faultType: HostFault<z.output<typeof options>> = {
+export const faultType: HostFaultType<z.output<typeof options>> = {
   type: 'restart',
   actor: 'scout',
   summary: 'stops a process or unit, and starts it again afterwards',
   options,
   example: 'mixer',
   describe: ({ process, signal }) => `${process} is ${signal === 'KILL' ? 'killed' : 'shut down'} and restarted`,
-  reach: ({ process }) => ({ processes: [process] }),
-  lacks: lacksNothing,
-  changes: ({ process, signal }, context) => downAndUp(process, `SIG${signal}`, context),
+  scope: ({ process }) => ({ processes: [process] }),
+  missingPrerequisite: noPrerequisites,
+  changes: ({ process, signal }, context) => restartChanges(process, `SIG${signal}`, context),
 };

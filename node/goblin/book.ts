@@ -7,13 +7,20 @@ import { hash } from 'node:crypto';
 import { compareEntries } from '../core/facts.ts';
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
-import { FAULT_BOUNDS, type Fault, type FaultSearch, type PlannedFault } from '../plan/fault-types.ts';
+import { FAULT_LIMITS, type Fault, type FaultSearch, type PlannedFault } from '../plan/fault-types.ts';
 import { whenText } from '../plan/fault-words.ts';
-import type { FaultOrder } from './types.ts';
-import { type Answer, type Cue, type Done, isFaultOrder, isWord, type Settled } from './words.ts';
+import type { FaultCommand } from './types.ts';
+import {
+  type FaultDispatch,
+  isFaultCommand,
+  isFaultMessage,
+  type OutcomeReport,
+  type PreflightReport,
+  type RecoveryReport,
+} from './words.ts';
 
 /** One permitted injection of a fault. */
-export interface Page {
+export interface InjectionRecord {
   readonly id: string;
   /** The fault, with the duration of this round. */
   readonly fault: Fault;
@@ -22,58 +29,61 @@ export interface Page {
   readonly isByHand: boolean;
   /** Lamport time of the manual command, or else of the dispatch. A later heal command prevents the injection from starting. */
   lamport: number;
-  cue: Cue | null;
+  dispatch: FaultDispatch | null;
   /** The outcomes that each dispatched node has reported, in order. A new coordinator that missed the dispatch may have added nodes. */
-  readonly nodes: Map<NodeId, Done[]>;
-  settled: Settled | null;
+  readonly nodes: Map<NodeId, OutcomeReport[]>;
+  settled: RecoveryReport | null;
 }
 
-export interface Heal {
+export interface HealCommand {
   readonly name: string | null;
   readonly lamport: number;
 }
 
-export interface Book {
+export interface FaultState {
   /** The scenario's faults by name, each with its rounds. */
-  readonly planned: Map<string, readonly Page[]>;
-  readonly pages: Map<string, Page>;
-  readonly heals: Map<string, Heal>;
+  readonly planned: Map<string, readonly InjectionRecord[]>;
+  readonly injections: Map<string, InjectionRecord>;
+  readonly heals: Map<string, HealCommand>;
   readonly addresses: Map<NodeId, readonly string[]>;
-  readonly answers: Map<NodeId, Answer>;
+  readonly preflightReports: Map<NodeId, PreflightReport>;
 }
 
 /** Returns the command that the operator signs to permit a fault of the scenario. */
-export function permitOf({ name, type, options, text, actor, where, pick, forMs, search, when }: PlannedFault): FaultOrder {
+export function permitCommandOf({ name, type, options, text, actor, where, pick, forMs, search, when }: PlannedFault): FaultCommand {
   return { do: 'permit', fault: { name, type, options, text, actor, where, pick, forMs }, search, when: whenText({ when }) };
 }
 
-export const isHealedBy = (page: Page, { name, lamport }: Heal): boolean =>
-  (name === null || name === page.fault.name) && lamport > page.lamport;
+export const isHealedBy = (record: InjectionRecord, { name, lamport }: HealCommand): boolean =>
+  (name === null || name === record.fault.name) && lamport > record.lamport;
 
-function lengthsOf({ forMs }: Fault, search: FaultSearch | null): number[] {
+function roundDurations({ forMs }: Fault, search: FaultSearch | null): number[] {
   if (search === null) return [forMs];
-  const all = Array.from({ length: FAULT_BOUNDS.roundsMax }, () => forMs);
+  const all = Array.from({ length: FAULT_LIMITS.roundsMax }, () => forMs);
   return search.grow === 'hosts' ? all : [...new Set(all.map((ms, index) => Math.min(search.forMsMax, ms * 2 ** index)))];
 }
 
-function addPage(book: Book, head: Pick<Page, 'id' | 'fault' | 'round' | 'when' | 'isByHand' | 'lamport'>): Page {
-  const page: Page = { ...head, cue: null, nodes: new Map(), settled: null };
-  book.pages.set(page.id, page);
-  return page;
+function addRecord(
+  faultState: FaultState,
+  head: Pick<InjectionRecord, 'id' | 'fault' | 'round' | 'when' | 'isByHand' | 'lamport'>,
+): InjectionRecord {
+  const record: InjectionRecord = { ...head, dispatch: null, nodes: new Map(), settled: null };
+  faultState.injections.set(record.id, record);
+  return record;
 }
 
 /** Any node can append a signed command to the log again, so each command counts only once. */
-function readOrder(book: Book, order: FaultOrder, lamport: number): void {
+function applyCommand(faultState: FaultState, order: FaultCommand, lamport: number): void {
   if (order.do === 'heal') {
-    if (!book.heals.has(order.id)) book.heals.set(order.id, { name: order.name, lamport });
+    if (!faultState.heals.has(order.id)) faultState.heals.set(order.id, { name: order.name, lamport });
   } else if (order.do === 'break') {
-    const fault = typeof order.fault === 'string' ? book.planned.get(order.fault)?.[0]?.fault : order.fault;
-    if (fault !== undefined && !book.pages.has(order.id))
-      addPage(book, { id: order.id, fault, round: null, when: '', isByHand: true, lamport });
-  } else if (!book.planned.has(order.fault.name)) {
+    const fault = typeof order.fault === 'string' ? faultState.planned.get(order.fault)?.[0]?.fault : order.fault;
+    if (fault !== undefined && !faultState.injections.has(order.id))
+      addRecord(faultState, { id: order.id, fault, round: null, when: '', isByHand: true, lamport });
+  } else if (!faultState.planned.has(order.fault.name)) {
     const { fault, search } = order;
-    const rounds = lengthsOf(fault, search).map((forMs, index) =>
-      addPage(book, {
+    const rounds = roundDurations(fault, search).map((forMs, index) =>
+      addRecord(faultState, {
         id: `${hash('sha256', fault.name).slice(0, 12)}-${index + 1}`,
         fault: { ...fault, forMs },
         round: search === null ? null : index + 1,
@@ -82,48 +92,55 @@ function readOrder(book: Book, order: FaultOrder, lamport: number): void {
         lamport: Number.POSITIVE_INFINITY,
       }),
     );
-    book.planned.set(fault.name, rounds);
+    faultState.planned.set(fault.name, rounds);
   }
 }
 
-function readCue(page: Page, cue: Cue, lamport: number): void {
-  if (page.cue === null || page.cue.skipped !== null) page.cue = cue;
-  page.lamport = Math.min(page.lamport, lamport);
-  for (const node of cue.nodes) if (!page.nodes.has(node)) page.nodes.set(node, []);
+function applyDispatch(record: InjectionRecord, cue: FaultDispatch, lamport: number): void {
+  if (record.dispatch === null || record.dispatch.skipped !== null) record.dispatch = cue;
+  record.lamport = Math.min(record.lamport, lamport);
+  for (const node of cue.nodes) if (!record.nodes.has(node)) record.nodes.set(node, []);
 }
 
-function read({ facts, chain, coordinators }: NodeState): Book {
-  const book: Book = { planned: new Map(), pages: new Map(), heals: new Map(), addresses: new Map(), answers: new Map() };
+function read({ facts, chain, coordinators }: NodeState): FaultState {
+  const faultState: FaultState = {
+    planned: new Map(),
+    injections: new Map(),
+    heals: new Map(),
+    addresses: new Map(),
+    preflightReports: new Map(),
+  };
   const runId = chain.manifest?.runId;
-  for (const { entry, signed } of facts.orders) {
+  for (const { entry, signed } of facts.commands) {
     const { order } = signed;
-    if (order.order === 'fault' && order.runId === runId && isFaultOrder(order.fault)) readOrder(book, order.fault, entry.lamport);
+    if (order.order === 'fault' && order.runId === runId && isFaultCommand(order.fault))
+      applyCommand(faultState, order.fault, entry.lamport);
   }
-  for (const { author, lamport, body } of facts.words.toSorted(compareEntries)) {
-    const word = body.order.order === 'fault' ? body.order.fault : null;
-    if (!chain.roster.has(author) || !isWord(word)) continue;
-    if (word.say === 'here') book.addresses.set(author, word.addresses);
-    else if (word.say === 'answer') book.answers.set(author, word);
-    else if (word.say === 'done') book.pages.get(word.id)?.nodes.get(author)?.push(word);
+  for (const { author, lamport, body } of facts.faultReports.toSorted(compareEntries)) {
+    const message = body.order.order === 'fault' ? body.order.fault : null;
+    if (!chain.roster.has(author) || !isFaultMessage(message)) continue;
+    if (message.say === 'here') faultState.addresses.set(author, message.addresses);
+    else if (message.say === 'answer') faultState.preflightReports.set(author, message);
+    else if (message.say === 'done') faultState.injections.get(message.id)?.nodes.get(author)?.push(message);
     else {
-      const page = book.pages.get(word.id);
-      if (page === undefined || coordinators.get(word.term)?.node !== author) continue;
-      if (word.say === 'cue') readCue(page, word, lamport);
-      else page.settled ??= word;
+      const record = faultState.injections.get(message.id);
+      if (record === undefined || coordinators.get(message.term)?.node !== author) continue;
+      if (message.say === 'cue') applyDispatch(record, message, lamport);
+      else record.settled ??= message;
     }
   }
-  return book;
+  return faultState;
 }
 
-const books = new WeakMap<NodeState, { readonly changes: string; readonly book: Book }>();
+const cache = new WeakMap<NodeState, { readonly changes: string; readonly book: FaultState }>();
 
 /** Returns the same object until the log changes. */
-export function bookOf(state: NodeState): Book {
-  const { version, words, byes } = state.facts;
-  const changes = `${version} ${words.length} ${byes.size}`;
-  const known = books.get(state);
+export function faultStateOf(state: NodeState): FaultState {
+  const { version, faultReports, byes } = state.facts;
+  const changes = `${version} ${faultReports.length} ${byes.size}`;
+  const known = cache.get(state);
   if (known?.changes === changes) return known.book;
-  const book = read(state);
-  books.set(state, { changes, book });
-  return book;
+  const faultState = read(state);
+  cache.set(state, { changes, book: faultState });
+  return faultState;
 }

@@ -2,17 +2,17 @@
 // the endpoints' links, or to the node itself.
 
 import type { Fault } from '../plan/fault-types.ts';
-import type { Outcome, Surroundings, Task } from './types.ts';
+import type { FaultOutcome, FaultTask, PeerContext } from './types.ts';
 
 /** Applies faults on one node. No method throws or rejects. */
-export interface Hands {
+export interface FaultExecutor {
   /** Returns why this node would reject the fault, with a hint, or null if it would accept it. Changes nothing. */
-  refusal(fault: Fault, surroundings: Surroundings): Promise<string | null>;
+  preflight(fault: Fault, peers: PeerContext): Promise<string | null>;
   /**
    * Applies the fault. Reports `refused` or `stuck`, or else `applied` followed by `healed` or `stuck`, each with its
    * time on the monotonic clock.
    */
-  carryOut(task: Task, tell: (outcome: Outcome, atMs: number) => void): void;
+  apply(task: FaultTask, onOutcome: (outcome: FaultOutcome, atMs: number) => void): void;
   /** Heals a fault early. A fault that has not been applied yet is reported as refused. */
   heal(id: string, why: string): void;
   /** Extends the lease: faults may last until this time on the monotonic clock. Called for each response from the coordinator. */

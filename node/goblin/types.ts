@@ -7,7 +7,7 @@ import type { NodeId } from '../core/messages.ts';
 import type { Fault, FaultSearch, Labels } from '../plan/fault-types.ts';
 
 /** The `fault` field of an operator command. */
-export type FaultOrder =
+export type FaultCommand =
   /** Permits a fault of the scenario. Sent with the manifest. */
   | { readonly do: 'permit'; readonly fault: Fault; readonly search: FaultSearch | null; readonly when: string }
   /** Injects a fault immediately, regardless of the steady state: either a fault of the scenario by name, or a new one. `id` is random. */
@@ -15,7 +15,7 @@ export type FaultOrder =
   /** Heals the faults dispatched so far: those with this name, or all if it is null. */
   | { readonly do: 'heal'; readonly id: string; readonly name: string | null };
 
-export type Outcome =
+export type FaultOutcome =
   | { readonly is: 'applied'; readonly touched: readonly string[] }
   /** Nothing was changed, or the changes were rolled back. */
   | { readonly is: 'refused'; readonly why: string }
@@ -25,7 +25,7 @@ export type Outcome =
   | { readonly is: 'stuck'; readonly why: string; readonly commands: readonly string[] };
 
 /** The state of an injection on one node. */
-export interface PlayHost {
+export interface InjectionHost {
   readonly node: NodeId;
   readonly name: string;
   readonly labels: Labels;
@@ -33,7 +33,7 @@ export interface PlayHost {
    * `cued`: dispatched but not yet applied. `unconfirmed`: the node was lost before it reported healing, which its
    * watchdog performs without it.
    */
-  readonly state: 'cued' | Outcome['is'] | 'unconfirmed';
+  readonly state: 'cued' | FaultOutcome['is'] | 'unconfirmed';
   readonly appliedSwarmMs: number | null;
   readonly healedSwarmMs: number | null;
   readonly touched: readonly string[];
@@ -42,7 +42,7 @@ export interface PlayHost {
 }
 
 /** One injection of a fault. */
-export interface Play {
+export interface Injection {
   /** For a manual injection, the ID of its command. */
   readonly id: string;
   readonly name: string;
@@ -59,28 +59,28 @@ export interface Play {
   readonly forMs: number;
   /** Why the injection was not dispatched to any node. */
   readonly skipped: { readonly cause: 'unsteady' | 'nobody'; readonly why: string } | null;
-  readonly hosts: readonly PlayHost[];
+  readonly hosts: readonly InjectionHost[];
   /** Whether the steady state returned afterwards. Null if none is defined or the run ended first. */
   readonly settled: { readonly isSteady: boolean; readonly atSwarmMs: number; readonly why: string } | null;
 }
 
-export interface Peer {
+export interface FaultPeer {
   readonly labels: Labels;
   /** IP addresses, excluding loopback. */
   readonly addresses: readonly string[];
 }
 
 /** Information about the swarm that a node needs to apply a fault. */
-export interface Surroundings {
+export interface PeerContext {
   readonly runId: string;
   readonly labels: Labels;
   /** The other scouts and the load nodes. */
-  readonly peers: readonly Peer[];
+  readonly peers: readonly FaultPeer[];
   /** TCP addresses on which swarm nodes listen. Connections to them must survive every fault. */
-  readonly lifelines: readonly { readonly address: string; readonly port: number }[];
+  readonly swarmListeners: readonly { readonly address: string; readonly port: number }[];
 }
 
-export interface Task {
+export interface FaultTask {
   /** Letters, digits and dashes. Unique within a run. */
   readonly id: string;
   /** The fault, with the duration of this round. */
@@ -89,5 +89,5 @@ export interface Task {
   readonly atMs: number;
   /** Derived from the run's seed and the fault's name, so it is the same on all nodes. */
   readonly seed: number;
-  readonly surroundings: Surroundings;
+  readonly peerContext: PeerContext;
 }

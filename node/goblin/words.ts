@@ -2,7 +2,7 @@
 // the wire format. Every node ignores a message that fails validation.
 
 import type { NodeId } from '../core/messages.ts';
-import { FAULT_BOUNDS, type Fault } from '../plan/fault-types.ts';
+import { FAULT_LIMITS, type Fault } from '../plan/fault-types.ts';
 import { countShape, nodeShape } from '../wire/entry-shapes.ts';
 import {
   dataOf,
@@ -19,26 +19,26 @@ import {
   type Shape,
   textOf,
 } from '../wire/shape-check.ts';
-import type { FaultOrder, Outcome, Play } from './types.ts';
+import type { FaultCommand, FaultOutcome, Injection } from './types.ts';
 
 /** The coordinator's dispatch of a fault to these nodes at this time. `nodes` is empty if the injection is skipped. */
-export interface Cue {
+export interface FaultDispatch {
   readonly say: 'cue';
   readonly term: number;
   readonly id: string;
   readonly atSwarmMs: number;
   readonly nodes: readonly NodeId[];
   readonly seed: number;
-  readonly skipped: Play['skipped'];
+  readonly skipped: Injection['skipped'];
 }
 
-export type Settled = { readonly say: 'settled'; readonly term: number; readonly id: string } & NonNullable<Play['settled']>;
+export type RecoveryReport = { readonly say: 'settled'; readonly term: number; readonly id: string } & NonNullable<Injection['settled']>;
 
 /**
  * A scout's preflight report: which of the scenario's faults it would reject, and why. It is sent again whenever the
  * scout learns of more faults or scouts.
  */
-export interface Answer {
+export interface PreflightReport {
   readonly say: 'answer';
   /** Number of faults and of other scouts that the scout knew of. */
   readonly faults: number;
@@ -46,14 +46,19 @@ export interface Answer {
   readonly refusals: readonly { readonly name: string; readonly why: string }[];
 }
 
-export interface Done {
+export interface OutcomeReport {
   readonly say: 'done';
   readonly id: string;
   readonly atSwarmMs: number;
-  readonly outcome: Outcome;
+  readonly outcome: FaultOutcome;
 }
 
-export type Word = Cue | Settled | Answer | Done | { readonly say: 'here'; readonly addresses: readonly string[] };
+export type FaultMessage =
+  | FaultDispatch
+  | RecoveryReport
+  | PreflightReport
+  | OutcomeReport
+  | { readonly say: 'here'; readonly addresses: readonly string[] };
 
 /** The maximum size of a log entry. */
 const text = textOf(64 * 1024);
@@ -72,7 +77,7 @@ const fault = fields<Fault>({
 });
 const search = eitherOf(fields({ grow: oneOf('for'), forMsMax: numberShape }), fields({ grow: oneOf('hosts'), pickMax: pick }));
 
-const order = eitherOf(
+const command = eitherOf(
   fields({ do: oneOf('permit'), fault, search: nullOr(search), when: text }),
   fields({ do: oneOf('break'), id, fault: eitherOf(text, fault) }),
   fields({ do: oneOf('heal'), id, name: nullOr(text) }),
@@ -85,9 +90,9 @@ const outcome = eitherOf(
   fields({ is: oneOf('stuck'), why: text, commands: texts }),
 );
 
-const word = eitherOf(
-  fields<Done>({ say: oneOf('done'), id, atSwarmMs: numberShape, outcome }),
-  fields<Cue>({
+const message = eitherOf(
+  fields<OutcomeReport>({ say: oneOf('done'), id, atSwarmMs: numberShape, outcome }),
+  fields<FaultDispatch>({
     say: oneOf('cue'),
     term: countShape,
     id,
@@ -96,28 +101,28 @@ const word = eitherOf(
     seed: countShape,
     skipped: nullOr(fields({ cause: oneOf('unsteady', 'nobody'), why: text })),
   }),
-  fields<Settled>({ say: oneOf('settled'), term: countShape, id, isSteady: flagShape, atSwarmMs: numberShape, why: text }),
-  fields<Answer>({
+  fields<RecoveryReport>({ say: oneOf('settled'), term: countShape, id, isSteady: flagShape, atSwarmMs: numberShape, why: text }),
+  fields<PreflightReport>({
     say: oneOf('answer'),
     faults: countShape,
     scouts: countShape,
-    refusals: listOf(fields({ name: text, why: text }), FAULT_BOUNDS.faultsMax),
+    refusals: listOf(fields({ name: text, why: text }), FAULT_LIMITS.faultsMax),
   }),
   fields({ say: oneOf('here'), addresses: texts }),
 );
 
-export const isFaultOrder = (value: unknown): value is FaultOrder => order(value);
-export const isWord = (value: unknown): value is Word => word(value);
+export const isFaultCommand = (value: unknown): value is FaultCommand => command(value);
+export const isFaultMessage = (value: unknown): value is FaultMessage => message(value);
 
 const TEXT_LENGTH_MAX = 2000;
 const TEXTS_MAX = 50;
 
 /** Truncates text such as program output. An entry that other nodes reject would block all later entries of its author. */
-export const clipped = (sentence: string): string => sentence.slice(0, TEXT_LENGTH_MAX).toWellFormed();
+export const truncateForLog = (value: string): string => value.slice(0, TEXT_LENGTH_MAX).toWellFormed();
 
-export function fitForLog(told: Outcome): Outcome {
-  const some = (all: readonly string[]): string[] => all.slice(0, TEXTS_MAX).map(clipped);
-  if (told.is === 'applied') return { is: 'applied', touched: some(told.touched) };
-  if (told.is === 'stuck') return { is: 'stuck', why: clipped(told.why), commands: some(told.commands) };
-  return told.why === undefined ? { is: 'healed' } : { is: told.is, why: clipped(told.why) };
+export function truncateOutcome(reported: FaultOutcome): FaultOutcome {
+  const some = (all: readonly string[]): string[] => all.slice(0, TEXTS_MAX).map(truncateForLog);
+  if (reported.is === 'applied') return { is: 'applied', touched: some(reported.touched) };
+  if (reported.is === 'stuck') return { is: 'stuck', why: truncateForLog(reported.why), commands: some(reported.commands) };
+  return reported.why === undefined ? { is: 'healed' } : { is: reported.is, why: truncateForLog(reported.why) };
 }

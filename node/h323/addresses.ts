@@ -4,13 +4,13 @@
 import { formatIpv6, parseIpv4, parseIpv6 } from '../media/ip-text.ts';
 import type { AliasAddress, EndpointType, TransportAddress, VendorIdentifier } from '../wire/h323/h225-common.ts';
 
-export interface Address {
+export interface H323Address {
   /** IP literal without brackets. */
   readonly host: string;
   readonly port: number;
 }
 
-export interface Alias {
+export interface H323Alias {
   readonly kind: 'digits' | 'name' | 'url' | 'email';
   readonly text: string;
 }
@@ -20,7 +20,7 @@ const ALIASES_MAX = 16;
 
 export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';
 
-export const addressText = ({ host, port }: Address): string => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
+export const addressText = ({ host, port }: H323Address): string => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
 
 export const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
@@ -39,16 +39,16 @@ export function ipTextOf(ip: Uint8Array): string {
   return formatIpv6([0, 4, 8, 12].map((at) => bytes.readInt32BE(at)));
 }
 
-export function toTransport({ host, port }: Address): TransportAddress {
+export function toTransport({ host, port }: H323Address): TransportAddress {
   const ip = ipBytesOf(host);
   return ip.length === 4 ? { ipAddress: { ip, port } } : { ip6Address: { ip, port } };
 }
 
 /** Also returns null for a wildcard address, which the kernel would treat as this machine. */
-export function fromTransport(value: TransportAddress | undefined): Address | null {
-  const place = value?.ipAddress ?? value?.ip6Address;
-  if (place === undefined || place.port === 0 || place.ip.every((byte) => byte === 0)) return null;
-  return { host: ipTextOf(place.ip), port: place.port };
+export function fromTransport(value: TransportAddress | undefined): H323Address | null {
+  const address = value?.ipAddress ?? value?.ip6Address;
+  if (address === undefined || address.port === 0 || address.ip.every((byte) => byte === 0)) return null;
+  return { host: ipTextOf(address.ip), port: address.port };
 }
 
 const aliasKinds = {
@@ -57,21 +57,22 @@ const aliasKinds = {
   email: { key: 'emailID', form: /^[!-~]{1,255}@[!-~]{1,255}$/ },
   name: { key: 'h323ID', form: /^.{1,256}$/s },
 } as const;
-const kinds = Object.keys(aliasKinds) as readonly Alias['kind'][];
+const kinds = Object.keys(aliasKinds) as readonly H323Alias['kind'][];
 
 /**
  * Infers the alias type from its form: dialed digits, h323:..., a@b, or else a name. Returns null if it is empty or too
  * long for H.225.0.
  */
-export function parseAlias(text: string): Alias | null {
+export function parseAlias(text: string): H323Alias | null {
   const kind = kinds.find((each) => aliasKinds[each].form.test(text));
   return kind === undefined ? null : { kind, text };
 }
 
-export const toAliases = (aliases: readonly Alias[]): AliasAddress[] => aliases.map(({ kind, text }) => ({ [aliasKinds[kind].key]: text }));
+export const toAliases = (aliases: readonly H323Alias[]): AliasAddress[] =>
+  aliases.map(({ kind, text }) => ({ [aliasKinds[kind].key]: text }));
 
-export function fromAliases(values: readonly AliasAddress[] = []): Alias[] {
-  const aliases: Alias[] = [];
+export function fromAliases(values: readonly AliasAddress[] = []): H323Alias[] {
+  const aliases: H323Alias[] = [];
   for (const value of values.slice(0, ALIASES_MAX)) {
     for (const kind of kinds) {
       const text = value[aliasKinds[kind].key];

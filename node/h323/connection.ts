@@ -5,62 +5,62 @@
 import type { TraceDirection } from '../base/trace.ts';
 import { encodeTpkt, TpktFramer } from '../wire/h323/tpkt.ts';
 import { addressText } from './addresses.ts';
-import type { Core, Sleeper } from './core.ts';
+import type { H323Core, TimerTarget } from './core.ts';
 import { socketFailure, targetFailure } from './failure.ts';
 import { traceH245, traceQ931 } from './trace.ts';
-import type { Address, H323Failure, Pipe, PipeReader } from './types.ts';
+import type { H323Address, H323Failure, TcpStream, TcpStreamReader } from './types.ts';
 
-export interface ConnectionOwner {
+export interface TpktConnectionOwner {
   /** The connection carries H.245 instead of Q.931. */
   readonly carriesH245?: true;
   onOpen?(): void;
   /** `payload` is valid only during the callback. */
-  onPacket(payload: Uint8Array, connection: Connection): void;
-  onLost(failure: H323Failure, connection: Connection): void;
+  onPacket(payload: Uint8Array, connection: TpktConnection): void;
+  onLost(failure: H323Failure, connection: TpktConnection): void;
 }
 
 /** A complete call takes about twenty packets. */
-const PACKETS_A_SECOND_MAX = 500;
+const PACKETS_PER_SECOND_MAX = 500;
 /**
  * Gives the peer time to read the last messages, which a reset could discard. The side that closes first also keeps the
  * TIME_WAIT state.
  */
 const LINGER_MS = 1000;
 
-export class Connection implements PipeReader, Sleeper {
+export class TpktConnection implements TcpStreamReader, TimerTarget {
   dueMs = Infinity;
   tick = 0;
-  readonly #core: Core;
+  readonly #core: H323Core;
   readonly #framer = new TpktFramer(this);
   /** Remote address, or null for an accepted connection. */
-  readonly #to: Address | null;
-  #pipe: Pipe | null = null;
-  #owner: ConnectionOwner | null;
+  readonly #to: H323Address | null;
+  #pipe: TcpStream | null = null;
+  #owner: TpktConnectionOwner | null;
   /** 'stranger' is an accepted connection that has not identified its call yet. */
   #state: 'connecting' | 'stranger' | 'open' | 'lingering' | 'closed';
   #secondEndMs = 0;
   #packetCount = 0;
 
   /** Every outgoing TCP connection of the stack is made here, so none bypasses `admit`. */
-  static dial(core: Core, to: Address, owner: ConnectionOwner): Connection | H323Failure {
+  static dial(core: H323Core, to: H323Address, owner: TpktConnectionOwner): TpktConnection | H323Failure {
     try {
       core.init.admit?.(to.host, to.port);
     } catch (error) {
       return targetFailure('redirect-refused', (error as Error).message);
     }
-    const connection = new Connection(core, to, owner);
+    const connection = new TpktConnection(core, to, owner);
     connection.#pipe = core.tcp.connect(to, connection);
     return connection;
   }
 
   /** Wraps an accepted connection. It is dropped unless it is adopted in time. */
-  static accept(core: Core, pipe: Pipe, owner: ConnectionOwner): Connection {
-    const connection = new Connection(core, null, owner);
+  static accept(core: H323Core, pipe: TcpStream, owner: TpktConnectionOwner): TpktConnection {
+    const connection = new TpktConnection(core, null, owner);
     connection.#pipe = pipe;
     return connection;
   }
 
-  private constructor(core: Core, to: Address | null, owner: ConnectionOwner) {
+  private constructor(core: H323Core, to: H323Address | null, owner: TpktConnectionOwner) {
     this.#core = core;
     this.#to = to;
     this.#owner = owner;
@@ -77,7 +77,7 @@ export class Connection implements PipeReader, Sleeper {
     return this.#core.init.advertisedHost ?? this.#pipe?.localHost() ?? this.#core.init.host;
   }
 
-  adopt(owner: ConnectionOwner): void {
+  adopt(owner: TpktConnectionOwner): void {
     this.#owner = owner;
     this.#state = 'open';
     this.dueMs = Infinity;
@@ -89,7 +89,7 @@ export class Connection implements PipeReader, Sleeper {
     for (const payload of payloads) this.#trace('sent', payload);
     const bytes = encodeTpkt(payloads);
     if (this.#pipe.queuedBytes() + bytes.length <= this.#core.limits.connectionQueueBytes) this.#pipe.write(bytes);
-    else this.#refuse('connection-stuck', 'stuck', 'the send queue is full because the peer is not reading');
+    else this.#abort('connection-stuck', 'stuck', 'the send queue is full because the peer is not reading');
   }
 
   /** Closes once the peer closes or sends anything, or after the linger time. */
@@ -119,7 +119,7 @@ export class Connection implements PipeReader, Sleeper {
   onBytes(bytes: Uint8Array): void {
     if (this.#owner === null) return this.destroy();
     const fault = this.#framer.push(bytes);
-    if (fault !== null) return this.#refuse('malformed', 'garbage', fault.detail);
+    if (fault !== null) return this.#abort('malformed', 'garbage', fault.detail);
     if (!this.isOpen) return;
     if (this.#framer.pendingBytes === 0) this.dueMs = Infinity;
     else if (this.dueMs === Infinity) this.#waitFor(this.#core.timers.connectMs);
@@ -135,20 +135,21 @@ export class Connection implements PipeReader, Sleeper {
       this.#secondEndMs = nowMs + 1000;
       this.#packetCount = 0;
     }
-    if (++this.#packetCount > PACKETS_A_SECOND_MAX) this.#refuse('flood', 'flood', `more than ${PACKETS_A_SECOND_MAX} packets per second`);
+    if (++this.#packetCount > PACKETS_PER_SECOND_MAX)
+      this.#abort('flood', 'flood', `more than ${PACKETS_PER_SECOND_MAX} packets per second`);
     else this.#owner.onPacket(payload, this);
   }
 
   onEnd(code: string | null): void {
     if (this.#owner === null) return this.destroy();
     const address = this.#to === null ? null : addressText(this.#to);
-    this.#lose(
+    this.#fail(
       code === null ? targetFailure('reset', `${address ?? 'the peer'} closed the connection`) : socketFailure(code, address, 'the peer'),
     );
   }
 
   onWake(): void {
-    if (this.isOpen) this.#refuse('malformed', 'timeout', 'timed out waiting for the rest of a packet');
+    if (this.isOpen) this.#abort('malformed', 'timeout', 'timed out waiting for the rest of a packet');
     else this.onEnd('ETIMEDOUT');
   }
 
@@ -160,15 +161,15 @@ export class Connection implements PipeReader, Sleeper {
   }
 
   #waitFor(waitMs: number): void {
-    this.#core.wheel.wait(this, this.#core.nowMs() + waitMs);
+    this.#core.wheel.schedule(this, this.#core.nowMs() + waitMs);
   }
 
-  #refuse(countKind: string, cause: string, detail: string): void {
+  #abort(countKind: string, cause: string, detail: string): void {
     this.#core.count(countKind);
-    this.#lose(targetFailure(cause, detail));
+    this.#fail(targetFailure(cause, detail));
   }
 
-  #lose(failure: H323Failure): void {
+  #fail(failure: H323Failure): void {
     const owner = this.#owner;
     this.destroy();
     owner?.onLost(failure, this);

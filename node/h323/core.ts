@@ -1,11 +1,11 @@
 // Interfaces shared by the parts of the H.323 stack, so that no part imports the one that created it.
 
-import type { Wheel, WheelItem } from '../base/deadlines.ts';
+import type { TimerWheel, TimerWheelItem } from '../base/deadlines.ts';
 import type { EndpointType } from '../wire/h323/h225-common.ts';
 import type { Ras } from './ras/types.ts';
-import type { Address, Alias, H323Limits, H323StackInit, H323Timers, Tcp, TerminalInit } from './types.ts';
+import type { H323Address, H323Alias, H323Limits, H323StackInit, H323TerminalInit, H323Timers, Tcp } from './types.ts';
 
-export interface Sleeper extends WheelItem {
+export interface TimerTarget extends TimerWheelItem {
   onWake(nowMs: number): void;
 }
 
@@ -17,12 +17,12 @@ export interface StackCall {
   abandon(): void;
 }
 
-export interface Core {
+export interface H323Core {
   readonly init: H323StackInit;
   readonly timers: H323Timers;
   readonly limits: H323Limits;
   readonly tcp: Tcp;
-  readonly wheel: Wheel<Sleeper>;
+  readonly wheel: TimerWheel<TimerTarget>;
   readonly terminals: Set<{ close(): void }>;
   readonly connections: Set<{ destroy(): void }>;
   callCount: number;
@@ -33,11 +33,11 @@ export interface Core {
 }
 
 /** The view of a terminal that its calls get. */
-export interface Home {
-  readonly core: Core;
-  readonly init: TerminalInit;
+export interface TerminalContext {
+  readonly core: H323Core;
+  readonly init: H323TerminalInit;
   readonly endpointType: EndpointType;
-  readonly address: Address | null;
+  readonly address: H323Address | null;
   readonly ras: Ras | null;
   readonly calls: Set<StackCall>;
 }
@@ -52,7 +52,7 @@ export interface CallIdentity {
 }
 
 /** The destination of a call. */
-export interface Destination {
-  readonly aliases: readonly Alias[];
-  readonly address: Address | null;
+export interface H323Destination {
+  readonly aliases: readonly H323Alias[];
+  readonly address: H323Address | null;
 }

@@ -2,15 +2,15 @@
 // H.225.0 reason is more specific than the Q.850 cause and takes precedence. A peer may send either, both or neither.
 
 import { networkCause } from '../base/network-cause.ts';
-import type { H323Failure, Refusal } from './types.ts';
+import type { H323Failure, H323RejectReason } from './types.ts';
 
 /** Fields of an outgoing ReleaseComplete. */
-export interface Release {
+export interface ReleaseReason {
   readonly cause: number;
   readonly reason?: string;
 }
 
-export const releases = {
+export const releaseReasons = {
   normal: { cause: 16 },
   forwarded: { cause: 16, reason: 'facilityCallDeflection' },
   busy: { cause: 17 },
@@ -22,9 +22,9 @@ export const releases = {
   incompatible: { cause: 88 },
   timeout: { cause: 102 },
   protocol: { cause: 111 },
-} as const satisfies Record<Refusal, Release> & Record<string, Release>;
+} as const satisfies Record<H323RejectReason, ReleaseReason> & Record<string, ReleaseReason>;
 
-const meanings: Readonly<Record<string, readonly (string | number)[]>> = {
+const codesByCause: Readonly<Record<string, readonly (string | number)[]>> = {
   busy: ['inConf', 17],
   declined: ['destinationRejection', 16, 21],
   'not-found': ['unreachableDestination', 'calledPartyNotRegistered', 'badFormatAddress', 'invalidCID', 1, 2, 3, 22, 28],
@@ -36,8 +36,8 @@ const meanings: Readonly<Record<string, readonly (string | number)[]>> = {
   rejected: ['noPermission', 'callerNotRegistered'],
   protocol: ['invalidRevision', 'neededFeatureNotSupported', 81, 95, 96, 97, 98, 99, 100, 101, 111],
 };
-const words = new Map<string | number | undefined, string>(
-  Object.entries(meanings).flatMap(([word, keys]) => keys.map((key) => [key, word] as const)),
+const causeByCode = new Map<string | number | undefined, string>(
+  Object.entries(codesByCause).flatMap(([errorCause, keys]) => keys.map((key) => [key, errorCause] as const)),
 );
 
 /** The causes that gateways and bridges commonly send. */
@@ -68,11 +68,11 @@ const causeText = (cause: number): string => `Q.850 cause ${cause}${cause in Q85
 
 export const targetFailure = (cause: string, detail: string): H323Failure => ({ side: 'target', cause, detail });
 
-export function releaseFailure({ reason, cause }: Partial<Release>): H323Failure {
+export function releaseFailure({ reason, cause }: Partial<ReleaseReason>): H323Failure {
   const detail = `ReleaseComplete${reason === undefined ? '' : `, ${reason}`}${cause === undefined ? '' : `, ${causeText(cause)}`}`;
   // Asterisk sends the reason noBandwidth for any kind of congestion.
-  const byReason = reason === 'noBandwidth' && cause === releases.overload.cause ? undefined : words.get(reason);
-  return targetFailure(byReason ?? words.get(cause) ?? 'rejected', detail);
+  const byReason = reason === 'noBandwidth' && cause === releaseReasons.overload.cause ? undefined : causeByCode.get(reason);
+  return targetFailure(byReason ?? causeByCode.get(cause) ?? 'rejected', detail);
 }
 
 /** `code` is the system's error code. `address` is the peer's; where it is null, `name` describes the socket. */

@@ -4,37 +4,37 @@
 
 import { assert } from '../base/assert.ts';
 import { hexOf } from './addresses.ts';
-import { Call } from './call.ts';
-import type { Connection } from './connection.ts';
-import type { LocalMedia } from './control/types.ts';
-import type { Home } from './core.ts';
-import { releases, targetFailure } from './failure.ts';
-import { Leg } from './leg.ts';
+import { BaseH323Call } from './call.ts';
+import type { TpktConnection } from './connection.ts';
+import type { H323LocalMedia } from './control/types.ts';
+import type { TerminalContext } from './core.ts';
+import { releaseReasons, targetFailure } from './failure.ts';
+import { H323CallLeg } from './leg.ts';
 import type { Grant } from './ras/types.ts';
-import type { Arrival, ReadSignal, Signal } from './signal.ts';
-import type { Alias, CallListener, IncomingCall, Refusal } from './types.ts';
+import type { IncomingSetup, IncomingSignal, OutgoingSignal } from './signal.ts';
+import type { H323Alias, H323EventListener, H323IncomingCall, H323RejectReason } from './types.ts';
 
-export class AnsweringCall extends Call implements IncomingCall {
-  readonly from: readonly Alias[];
-  readonly to: readonly Alias[];
+export class AnsweringCall extends BaseH323Call implements H323IncomingCall {
+  readonly from: readonly H323Alias[];
+  readonly to: readonly H323Alias[];
   readonly localHost: string;
   /** The Fast Connect proposals. Null once they have been answered. */
   #offers: readonly Uint8Array[] | null;
 
-  static take(home: Home, connection: Connection, setup: ReadSignal, arrival: Arrival): void {
+  static take(home: TerminalContext, connection: TpktConnection, setup: IncomingSignal, arrival: IncomingSetup): void {
     const call = new AnsweringCall(home, connection.localHost(), setup, arrival);
-    const leg = new Leg(home, call);
+    const leg = new H323CallLeg(home, call);
     call.leg = leg;
     leg.adopt(connection, setup);
-    if (call.state === 'over' || call.maybeOverflow()) return;
+    if (call.state === 'over' || call.rejectIfOverloaded()) return;
     if (home.init.onCall === undefined) return call.reject('declined');
     leg.send({ kind: 'callProceeding' });
     call.waitFor(home.core.timers.ringMs);
     if (home.ras === null) home.init.onCall(call);
-    else call.askAdmission(home.ras, arrival.from);
+    else call.requestAdmission(home.ras, arrival.from);
   }
 
-  private constructor(home: Home, localHost: string, { callReference, fastStart = [] }: ReadSignal, arrival: Arrival) {
+  private constructor(home: TerminalContext, localHost: string, { callReference, fastStart = [] }: IncomingSignal, arrival: IncomingSetup) {
     super(home, { direction: 'in', callReference, callId: arrival.callId, conferenceId: arrival.conferenceId }, arrival.bitsPerSecond);
     this.from = arrival.from.aliases;
     this.to = arrival.to;
@@ -48,14 +48,14 @@ export class AnsweringCall extends Call implements IncomingCall {
 
   override onAdmitted(grant: Grant): void {
     super.onAdmitted(grant);
-    this.home.init.onCall?.(this);
+    this.terminal.init.onCall?.(this);
   }
 
-  listen(onEvent: CallListener): void {
+  listen(onEvent: H323EventListener): void {
     this.listener = onEvent;
   }
 
-  accept(media: LocalMedia): void {
+  accept(media: H323LocalMedia): void {
     this.media = media;
   }
 
@@ -71,22 +71,22 @@ export class AnsweringCall extends Call implements IncomingCall {
     this.becomeActive();
   }
 
-  reject(why: Refusal): void {
-    this.end('local', targetFailure(why, 'the call was rejected locally'), releases[why]);
+  reject(why: H323RejectReason): void {
+    this.end('local', targetFailure(why, 'the call was rejected locally'), releaseReasons[why]);
   }
 
-  #reply(leg: Leg, signal: Signal): void {
+  #reply(leg: H323CallLeg, signal: OutgoingSignal): void {
     const offers = this.#offers;
     if (offers !== null && (signal.kind === 'connect' || leg.isEarly)) {
       assert(this.media !== null, 'accept() must be called before ring() or answer()');
       this.#offers = null;
       const control = leg.beginControl(this.media);
-      const accepted = offers.length > 0 && this.home.init.procedures.isFastConnect ? control.answerFast(offers) : [];
+      const accepted = offers.length > 0 && this.terminal.init.procedures.isFastConnect ? control.answerFastConnect(offers) : [];
       if (accepted.length > 0) signal.fastStart = accepted;
       else signal.isFastRefused = offers.length > 0;
       control.openChannels();
     }
     leg.send(signal);
-    this.touch();
+    this.scheduleFlush();
   }
 }

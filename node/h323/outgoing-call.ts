@@ -3,30 +3,30 @@
 // it.
 
 import { createGuid } from './addresses.ts';
-import { Call } from './call.ts';
-import type { Destination, Home } from './core.ts';
-import { releases, targetFailure } from './failure.ts';
-import { Leg } from './leg.ts';
+import { BaseH323Call } from './call.ts';
+import type { H323Destination, TerminalContext } from './core.ts';
+import { releaseReasons, targetFailure } from './failure.ts';
+import { H323CallLeg } from './leg.ts';
 import type { Grant } from './ras/types.ts';
-import type { Detour, ReadSignal } from './signal.ts';
-import type { CallInit } from './types.ts';
+import type { CallForward, IncomingSignal } from './signal.ts';
+import type { H323CallInit } from './types.ts';
 
 /** Breaks forwarding loops. */
-const DETOURS_MAX = 5;
+const FORWARDS_MAX = 5;
 
-export class OutgoingCall extends Call {
-  #to: Destination;
-  #detourCount = 0;
+export class OutgoingCall extends BaseH323Call {
+  #to: H323Destination;
+  #forwardCount = 0;
   #isJoining = false;
   #isFastOffered = false;
 
-  constructor(home: Home, callReference: number, init: CallInit) {
+  constructor(home: TerminalContext, callReference: number, init: H323CallInit) {
     const { random } = home.core.init;
     super(home, { direction: 'out', callReference, callId: createGuid(random), conferenceId: createGuid(random) }, init.bitsPerSecond);
     this.listener = init.onEvent;
     this.media = init.media;
     this.#to = { aliases: init.to, address: init.address };
-    if (!this.maybeOverflow()) this.#begin();
+    if (!this.rejectIfOverloaded()) this.#begin();
   }
 
   override onAdmitted(grant: Grant): void {
@@ -35,71 +35,71 @@ export class OutgoingCall extends Call {
   }
 
   onOpen(): void {
-    this.waitFor(this.home.core.timers.setupMs);
+    this.waitFor(this.terminal.core.timers.setupMs);
   }
 
-  override onSignal(signal: ReadSignal): void {
+  override onSignal(signal: IncomingSignal): void {
     super.onSignal(signal);
     if (this.leg === null || this.state === 'active') return;
-    const { kind, detour, fault } = signal;
-    if (detour !== undefined) return this.#follow(detour);
+    const { kind, forward, fault } = signal;
+    if (forward !== undefined) return this.#follow(forward);
     if (kind === 'connect' && fault !== undefined)
-      return this.end('protocol', targetFailure('garbage', `Connect: ${fault}`), releases.protocol);
+      return this.end('protocol', targetFailure('garbage', `Connect: ${fault}`), releaseReasons.protocol);
     if (kind === 'alerting') this.#advance('delivered');
     else if (kind === 'callProceeding' || kind === 'progress' || kind === 'setupAcknowledge') this.#advance('proceeding');
-    if (this.#isFastOffered) this.#takeFast(signal);
+    if (this.#isFastOffered) this.#handleFastConnect(signal);
     if (kind === 'connect') this.becomeActive();
   }
 
   #begin(): void {
     const { aliases, address } = this.#to;
-    if (this.home.ras !== null) this.askAdmission(this.home.ras, this.#to);
+    if (this.terminal.ras !== null) this.requestAdmission(this.terminal.ras, this.#to);
     else if (address !== null) this.#setUp({ address, peerAliases: aliases, bitsPerSecond: this.bitsPerSecond, endpointId: null });
     else this.end('local', targetFailure('not-found', 'no address to call, and no gatekeeper to resolve the alias'), null);
   }
 
   #setUp({ address, peerAliases, bitsPerSecond, endpointId, tokens }: Grant): void {
     if (this.media === null) return;
-    const leg = new Leg(this.home, this);
+    const leg = new H323CallLeg(this.terminal, this);
     this.leg = leg;
     const control = leg.beginControl(this.media);
-    const offers = this.home.init.procedures.isFastConnect ? control.offerFast() : [];
+    const offers = this.terminal.init.procedures.isFastConnect ? control.offerFastConnect() : [];
     this.#isFastOffered = offers.length > 0;
     if (!this.#isFastOffered) control.openChannels();
     // A routing gatekeeper receives the dialed address, not its own.
     const to = { aliases: peerAliases, address: endpointId === null ? address : this.#to.address };
-    const hasPictures = this.media.video !== null || this.media.content !== null;
-    const invitation = { to, bitsPerSecond, endpointId, tokens, hasPictures, isJoining: this.#isJoining };
+    const hasVideo = this.media.video !== null || this.media.content !== null;
+    const invitation = { to, bitsPerSecond, endpointId, tokens, hasVideo, isJoining: this.#isJoining };
     leg.send({ kind: 'setup', invitation, fastStart: this.#isFastOffered ? offers : undefined });
     leg.dial(address);
   }
 
   #advance(state: 'proceeding' | 'delivered'): void {
     if (this.state === state || this.state === 'delivered') return;
-    if (this.state === 'initiated') this.waitFor(this.home.core.timers.ringMs);
+    if (this.state === 'initiated') this.waitFor(this.terminal.core.timers.ringMs);
     this.state = state;
-    this.tell({ kind: state === 'delivered' ? 'alerting' : 'proceeding' });
+    this.emit({ kind: state === 'delivered' ? 'alerting' : 'proceeding' });
   }
 
   /** The first message that mentions Fast Connect decides. A Connect without it is a refusal (8.1.7). */
-  #takeFast({ kind, fastStart = [], isFastRefused }: ReadSignal): void {
+  #handleFastConnect({ kind, fastStart = [], isFastRefused }: IncomingSignal): void {
     if (fastStart.length === 0 && isFastRefused !== true && kind !== 'connect') return;
     this.#isFastOffered = false;
-    if (fastStart.length > 0) this.leg?.control?.takeFast(fastStart);
+    if (fastStart.length > 0) this.leg?.control?.applyFastConnectAnswer(fastStart);
     this.leg?.control?.openChannels();
   }
 
-  #follow({ aliases, address, conferenceId }: Detour): void {
-    if (++this.#detourCount > DETOURS_MAX)
-      return this.end('protocol', targetFailure('redirect-limit', `forwarded more than ${DETOURS_MAX} times`), releases.normal);
-    if (this.channels().length > 0) this.tell({ kind: 'channels' });
-    this.leavePeer(releases.forwarded);
+  #follow({ aliases, address, conferenceId }: CallForward): void {
+    if (++this.#forwardCount > FORWARDS_MAX)
+      return this.end('protocol', targetFailure('redirect-limit', `forwarded more than ${FORWARDS_MAX} times`), releaseReasons.normal);
+    if (this.channels().length > 0) this.emit({ kind: 'channels' });
+    this.releaseLeg(releaseReasons.forwarded);
     if (this.state === 'over') return;
     this.state = 'initiated';
     // With the old ID, a gatekeeper could confuse the new call with the one it is clearing.
-    this.identity.callId = createGuid(this.home.core.init.random);
+    this.identity.callId = createGuid(this.terminal.core.init.random);
     // Without a gatekeeper, an alias with no address can only refer to the same host.
-    const known = this.home.ras === null ? this.#to.address : null;
+    const known = this.terminal.ras === null ? this.#to.address : null;
     this.#to = { aliases: aliases.length > 0 ? aliases : this.#to.aliases, address: address ?? known };
     if (conferenceId !== undefined) {
       this.identity.conferenceId = conferenceId;

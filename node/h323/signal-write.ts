@@ -8,25 +8,25 @@ import { encodeQ931, Q931_TYPE, type Q931Message } from '../wire/h323/q931.ts';
 import { LAYER_1, type PartyNumber, TRANSFER } from '../wire/h323/q931-elements.ts';
 import { encodePer } from '../wire/per/codec.ts';
 import { isWildcard, toAliases, toTransport } from './addresses.ts';
-import type { CallIdentity, Home } from './core.ts';
-import { CHANNEL_BITS_PER_SECOND, type Signal } from './signal.ts';
-import type { Address, Alias } from './types.ts';
+import type { CallIdentity, TerminalContext } from './core.ts';
+import { CHANNEL_BITS_PER_SECOND, type OutgoingSignal } from './signal.ts';
+import type { H323Address, H323Alias } from './types.ts';
 
-export type Sender = Pick<Home, 'init' | 'endpointType' | 'address' | 'ras'>;
+export type SignalSender = Pick<TerminalContext, 'init' | 'endpointType' | 'address' | 'ras'>;
 
 const NOTHING = new Uint8Array(0);
 
-const transportOf = (address: Address | null | undefined) =>
+const transportOf = (address: H323Address | null | undefined) =>
   address == null || isWildcard(address.host) ? undefined : toTransport(address);
-const aliasesOf = (aliases: readonly Alias[]) => (aliases.length === 0 ? undefined : toAliases(aliases));
+const aliasesOf = (aliases: readonly H323Alias[]) => (aliases.length === 0 ? undefined : toAliases(aliases));
 
-function numberOf(aliases: readonly Alias[]): PartyNumber | undefined {
+function numberOf(aliases: readonly H323Alias[]): PartyNumber | undefined {
   const alias = aliases.find(({ kind }) => kind === 'digits');
   return alias && { digits: alias.text };
 }
 
 /** Encodes a message without the TPKT header. */
-export function writeSignal(signal: Signal, identity: CallIdentity, sender: Sender): Uint8Array {
+export function writeSignal(signal: OutgoingSignal, identity: CallIdentity, sender: SignalSender): Uint8Array {
   const { kind, cause } = signal;
   const h323UuPdu = { h323MessageBody: bodyOf(signal, identity, sender), h245Tunnelling: signal.isTunnelling, h245Control: signal.h245 };
   const message: Q931Message = {
@@ -40,10 +40,10 @@ export function writeSignal(signal: Signal, identity: CallIdentity, sender: Send
     userUser: encodePer(H323UserInformation, { h323UuPdu }),
   };
   if (signal.kind === 'setup') {
-    const { bitsPerSecond, hasPictures, to } = signal.invitation;
+    const { bitsPerSecond, hasVideo, to } = signal.invitation;
     // A gateway treats any bearer other than speech as a data call, which phones do not answer.
-    const transfer = hasPictures ? TRANSFER.unrestrictedDigital : TRANSFER.speech;
-    const channelCount = hasPictures ? Math.max(1, Math.ceil(bitsPerSecond / CHANNEL_BITS_PER_SECOND)) : 1;
+    const transfer = hasVideo ? TRANSFER.unrestrictedDigital : TRANSFER.speech;
+    const channelCount = hasVideo ? Math.max(1, Math.ceil(bitsPerSecond / CHANNEL_BITS_PER_SECOND)) : 1;
     message.bearerCapability = { transfer, channelCount, layer1: LAYER_1.h221 };
     message.callingNumber = numberOf(sender.init.aliases);
     message.calledNumber = numberOf(to.aliases);
@@ -53,7 +53,7 @@ export function writeSignal(signal: Signal, identity: CallIdentity, sender: Send
   return bytes;
 }
 
-function bodyOf(signal: Signal, identity: CallIdentity, sender: Sender): H323MessageBody {
+function bodyOf(signal: OutgoingSignal, identity: CallIdentity, sender: SignalSender): H323MessageBody {
   if (signal.kind === 'setup') return { setup: setupOf(signal, identity, sender) };
   const { kind, reason } = signal;
   const cryptoTokens = sender.ras?.signer?.tokens();
@@ -111,7 +111,7 @@ function bodyOf(signal: Signal, identity: CallIdentity, sender: Sender): H323Mes
   }
 }
 
-function setupOf(signal: Extract<Signal, { kind: 'setup' }>, identity: CallIdentity, sender: Sender): Setup {
+function setupOf(signal: Extract<OutgoingSignal, { kind: 'setup' }>, identity: CallIdentity, sender: SignalSender): Setup {
   const { to, isJoining, endpointId, tokens } = signal.invitation;
   return {
     protocolIdentifier: H225_PROTOCOL,

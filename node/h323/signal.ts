@@ -5,10 +5,10 @@
 import { type Facility, type H323MessageBody, H323UserInformation, type Setup } from '../wire/h323/h225.ts';
 import { decodeQ931, Q931_TYPE, type Q931Message } from '../wire/h323/q931.ts';
 import type { PartyNumber } from '../wire/h323/q931-elements.ts';
-import { chosen, decodePer } from '../wire/per/codec.ts';
+import { choiceName, decodePer } from '../wire/per/codec.ts';
 import { fromAliases, fromTransport, parseAlias } from './addresses.ts';
-import type { Destination } from './core.ts';
-import type { Address, Alias } from './types.ts';
+import type { H323Destination } from './core.ts';
+import type { H323Address, H323Alias } from './types.ts';
 
 /** The unit of a bearer capability's rate. */
 export const CHANNEL_BITS_PER_SECOND = 64_000;
@@ -22,7 +22,7 @@ interface SignalFields {
   isTunnelling?: boolean;
   h245?: readonly Uint8Array[];
   parallelH245?: readonly Uint8Array[];
-  h245Address?: Address | null;
+  h245Address?: H323Address | null;
   /** The Facility or ReleaseComplete reason, by its ASN.1 name. */
   reason?: string;
   /** Q.850. */
@@ -31,57 +31,59 @@ interface SignalFields {
 }
 
 /** An outgoing message. */
-export type Signal = SignalFields &
+export type OutgoingSignal = SignalFields &
   (
-    | { readonly kind: 'setup'; readonly invitation: Invitation }
+    | { readonly kind: 'setup'; readonly invitation: OutgoingSetup }
     | { readonly kind: 'callProceeding' | 'alerting' | 'connect' | 'facility' | 'status' | 'releaseComplete' }
   );
 
 /** Parameters of an outgoing Setup. */
-export interface Invitation {
-  readonly to: Destination;
+export interface OutgoingSetup {
+  readonly to: H323Destination;
   readonly bitsPerSecond: number;
   readonly endpointId: string | null;
   readonly isJoining: boolean;
-  readonly hasPictures: boolean;
+  readonly hasVideo: boolean;
   readonly tokens: Uint8Array | undefined;
 }
 
-export interface ReadSignal extends SignalFields {
+export interface IncomingSignal extends SignalFields {
   readonly kind: keyof typeof Q931_TYPE | 'unknown';
   readonly callReference: number;
   readonly keypad?: string;
   isFromCisco?: boolean;
-  arrival?: Arrival;
-  detour?: Detour;
+  arrival?: IncomingSetup;
+  forward?: CallForward;
   /** Why the user-user element could not be decoded. */
   fault?: string;
 }
 
 /** Parameters of an incoming Setup. */
-export interface Arrival {
-  readonly from: Destination;
-  readonly to: readonly Alias[];
+export interface IncomingSetup {
+  readonly from: H323Destination;
+  readonly to: readonly H323Alias[];
   readonly callId: Uint8Array;
   readonly conferenceId: Uint8Array;
   readonly bitsPerSecond: number;
 }
 
 /** The destination to which a Facility forwards the caller. */
-export interface Detour extends Destination {
+export interface CallForward extends H323Destination {
   /** The conference to join at the destination. */
   readonly conferenceId: Uint8Array | undefined;
 }
 
-const kinds = new Map<number, ReadSignal['kind']>(Object.entries(Q931_TYPE).map(([kind, type]) => [type, kind as ReadSignal['kind']]));
+const kinds = new Map<number, IncomingSignal['kind']>(
+  Object.entries(Q931_TYPE).map(([kind, type]) => [type, kind as IncomingSignal['kind']]),
+);
 
 /** Decodes a message, or returns the reason it is not valid Q.931. The result does not reference `payload`. */
-export function readSignal(payload: Uint8Array): ReadSignal | string {
+export function readSignal(payload: Uint8Array): IncomingSignal | string {
   const message = decodeQ931(payload);
   if (!message.ok) return message.failure.detail;
   const { type, callReference, cause, callState, keypad, userUser } = message.value;
   const kind = kinds.get(type) ?? 'unknown';
-  const signal: ReadSignal = { kind, callReference, cause: cause?.value, callState, keypad };
+  const signal: IncomingSignal = { kind, callReference, cause: cause?.value, callState, keypad };
   if (userUser === undefined) return kind === 'connect' ? { ...signal, fault: 'no user-user element' } : signal;
   const information = decodePer(H323UserInformation, userUser);
   if (!information.ok) return { ...signal, fault: information.failure.detail };
@@ -90,13 +92,13 @@ export function readSignal(payload: Uint8Array): ReadSignal | string {
   readBody(pdu.h323MessageBody, message.value, signal);
   // A gatekeeper that responds before the callee cannot know whether the callee will tunnel, and does not always mark
   // its response as provisional (H.323, 8.2.1).
-  const isPeersWord = kind === 'setup' || kind === 'alerting' || kind === 'progress' || signal.h245Address !== null;
-  if (kind === 'connect' || (isPeersWord && pdu.provisionalRespToH245Tunnelling === undefined))
+  const isFromPeer = kind === 'setup' || kind === 'alerting' || kind === 'progress' || signal.h245Address !== null;
+  if (kind === 'connect' || (isFromPeer && pdu.provisionalRespToH245Tunnelling === undefined))
     signal.isTunnelling = pdu.h245Tunnelling === true;
   return signal;
 }
 
-function readBody(body: H323MessageBody, message: Q931Message, into: ReadSignal): void {
+function readBody(body: H323MessageBody, message: Q931Message, into: IncomingSignal): void {
   const { setup, facility } = body;
   const progress = body.callProceeding ?? body.alerting ?? body.connect ?? body.progress;
   const answer = progress ?? facility;
@@ -107,12 +109,12 @@ function readBody(body: H323MessageBody, message: Q931Message, into: ReadSignal)
   into.h245Address = fromTransport((setup ?? answer)?.h245Address);
   into.isFromCisco = vendor?.t35CountryCode === CISCO.country && vendor.manufacturerCode === CISCO.manufacturer;
   into.parallelH245 = setup?.parallelH245Control;
-  into.reason = reason && chosen(reason);
-  if (setup !== undefined && into.kind === 'setup') into.arrival = arrivalOf(setup, message);
-  if (facility !== undefined) into.detour = detourOf(facility);
+  into.reason = reason && choiceName(reason);
+  if (setup !== undefined && into.kind === 'setup') into.arrival = incomingSetupOf(setup, message);
+  if (facility !== undefined) into.forward = callForwardOf(facility);
 }
 
-function arrivalOf(setup: Setup, { bearerCapability, callingNumber, calledNumber }: Q931Message): Arrival {
+function incomingSetupOf(setup: Setup, { bearerCapability, callingNumber, calledNumber }: Q931Message): IncomingSetup {
   return {
     from: { aliases: withNumber(fromAliases(setup.sourceAddress), callingNumber), address: fromTransport(setup.sourceCallSignalAddress) },
     to: withNumber(fromAliases(setup.destinationAddress), calledNumber),
@@ -124,12 +126,12 @@ function arrivalOf(setup: Setup, { bearerCapability, callingNumber, calledNumber
 }
 
 /** Gateways put numbers only in the Q.931 elements. */
-function withNumber(aliases: Alias[], number: PartyNumber | undefined): Alias[] {
+function withNumber(aliases: H323Alias[], number: PartyNumber | undefined): H323Alias[] {
   const alias = number === undefined || aliases.some(({ text }) => text === number.digits) ? null : parseAlias(number.digits);
   return alias === null ? aliases : [...aliases, alias];
 }
 
-function detourOf({ reason, alternativeAddress, alternativeAliasAddress, conferenceID }: Facility): Detour | undefined {
+function callForwardOf({ reason, alternativeAddress, alternativeAliasAddress, conferenceID }: Facility): CallForward | undefined {
   const isToMc = reason.routeCallToMC !== undefined;
   if (!isToMc && reason.callForwarded === undefined && reason.routeCallToGatekeeper === undefined) return undefined;
   return {

@@ -1,10 +1,10 @@
 // Creates an H.323 stack, which holds the state shared by its terminals, and defines the default timers and limits.
 
-import { Wheel } from '../base/deadlines.ts';
+import { TimerWheel } from '../base/deadlines.ts';
 import { EndpointType } from '../wire/h323/h225-common.ts';
 import { constantPer } from '../wire/per/codec.ts';
 import { endpointTypeOf } from './addresses.ts';
-import type { Core, Sleeper, StackCall } from './core.ts';
+import type { H323Core, StackCall, TimerTarget } from './core.ts';
 import { NodeTcp } from './tcp.ts';
 import { StackTerminal } from './terminal.ts';
 import type { H323Limits, H323Stack, H323StackInit, H323Timers } from './types.ts';
@@ -21,7 +21,7 @@ const defaultTimers: H323Timers = {
 const defaultLimits: H323Limits = {
   calls: 100_000,
   // Each may hold an unfinished packet of 64 KiB.
-  strangers: 4096,
+  unidentifiedConnections: 4096,
   connectionQueueBytes: 256 * 1024,
 };
 
@@ -55,7 +55,7 @@ export function createH323Stack(init: H323StackInit): H323Stack {
   };
 }
 
-function createCore(init: H323StackInit): Core {
+function createCore(init: H323StackInit): H323Core {
   const unsettled: StackCall[] = [];
   const settle = (): void => {
     for (const call of unsettled.splice(0)) call.settle();
@@ -65,7 +65,7 @@ function createCore(init: H323StackInit): Core {
     timers: { ...defaultTimers, ...init.timers },
     limits: { ...defaultLimits, ...init.limits },
     tcp: init.tcp ?? new NodeTcp(init.host),
-    wheel: new Wheel<Sleeper>(init.clock, (sleeper, nowMs) => sleeper.onWake(nowMs)),
+    wheel: new TimerWheel<TimerTarget>(init.clock, (sleeper, nowMs) => sleeper.onWake(nowMs)),
     terminals: new Set(),
     connections: new Set(),
     callCount: 0,

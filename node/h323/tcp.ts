@@ -4,10 +4,10 @@
 
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { Reading } from '../http/reading.ts';
+import { SocketReader } from '../http/reading.ts';
 import { addressesToward } from '../websocket/source-addresses.ts';
 import { isWildcard } from './addresses.ts';
-import type { Address, Pipe, PipeReader, Tcp, TcpListener } from './types.ts';
+import type { H323Address, Tcp, TcpListener, TcpStream, TcpStreamReader } from './types.ts';
 
 /** Absorbs a burst of callers. The kernel applies its own limit too. */
 const BACKLOG = 4096;
@@ -16,16 +16,16 @@ const ROUTES_MAX = 1024;
 
 export class NodeTcp implements Tcp {
   readonly #host: string;
-  readonly #isUsualToward = new Map<string, boolean>();
+  readonly #isDefaultSourceFor = new Map<string, boolean>();
 
   constructor(host: string) {
     this.#host = host;
   }
 
-  connect(to: Address, reader: PipeReader): Pipe {
-    const reading = new Reading();
-    const place = { host: to.host, port: to.port, noDelay: true, onread: reading.options() };
-    const socket = connect(this.#needsBinding(to) ? { ...place, localAddress: this.#host } : place);
+  connect(to: H323Address, reader: TcpStreamReader): TcpStream {
+    const reading = new SocketReader();
+    const options = { host: to.host, port: to.port, noDelay: true, onread: reading.options() };
+    const socket = connect(this.#needsBinding(to) ? { ...options, localAddress: this.#host } : options);
     socket.on('connect', () => reader.onOpen());
     reading.listen(socket, (bytes) => reader.onBytes(bytes));
     watchEnd(socket, reader);
@@ -34,11 +34,12 @@ export class NodeTcp implements Tcp {
     return new NodePipe(socket);
   }
 
-  async listen(port: number, onPipe: (pipe: Pipe, from: Address) => PipeReader | null): Promise<TcpListener> {
+  async listen(port: number, onPipe: (pipe: TcpStream, from: H323Address) => TcpStreamReader | null): Promise<TcpListener> {
     const server = createServer({ noDelay: true }, (socket) => {
       // A connection that was reset in the backlog has no address.
       const { remoteAddress, remotePort = 0 } = socket;
-      const reader = remoteAddress === undefined ? null : onPipe(new NodePipe(socket), { host: plain(remoteAddress), port: remotePort });
+      const reader =
+        remoteAddress === undefined ? null : onPipe(new NodePipe(socket), { host: normalizeHost(remoteAddress), port: remotePort });
       if (reader === null) return void socket.destroy();
       socket.on('data', (bytes: Buffer) => reader.onBytes(bytes));
       watchEnd(socket, reader);
@@ -49,30 +50,30 @@ export class NodeTcp implements Tcp {
     return { port: (server.address() as AddressInfo).port, close: () => void server.close() };
   }
 
-  #needsBinding({ host, port }: Address): boolean {
+  #needsBinding({ host, port }: H323Address): boolean {
     if (isWildcard(this.#host)) return false;
-    const isUsual = this.#isUsualToward.get(host);
-    if (isUsual === undefined && this.#isUsualToward.size < ROUTES_MAX) {
-      this.#isUsualToward.set(host, false);
+    const isDefaultSource = this.#isDefaultSourceFor.get(host);
+    if (isDefaultSource === undefined && this.#isDefaultSourceFor.size < ROUTES_MAX) {
+      this.#isDefaultSourceFor.set(host, false);
       // If there is no route, the connection attempt reports it.
       addressesToward(host, port).then(
-        ([usual]) => this.#isUsualToward.set(host, usual === this.#host),
+        ([usual]) => this.#isDefaultSourceFor.set(host, usual === this.#host),
         () => {},
       );
     }
-    return isUsual !== true;
+    return isDefaultSource !== true;
   }
 }
 
 /** Normalizes an address. A listener on :: sees IPv4-mapped addresses, and link-local addresses with their zone. */
-const plain = (host: string): string => host.replace(/^::ffff:(?=\d+\.)|%.*/, '');
+const normalizeHost = (host: string): string => host.replace(/^::ffff:(?=\d+\.)|%.*/, '');
 
-function watchEnd(socket: Socket, reader: PipeReader): void {
+function watchEnd(socket: Socket, reader: TcpStreamReader): void {
   socket.on('end', () => reader.onEnd(null));
   socket.on('error', (error: NodeJS.ErrnoException) => reader.onEnd(error.code ?? error.message));
 }
 
-class NodePipe implements Pipe {
+class NodePipe implements TcpStream {
   readonly #socket: Socket;
 
   constructor(socket: Socket) {
@@ -80,7 +81,7 @@ class NodePipe implements Pipe {
   }
 
   localHost(): string {
-    return plain(this.#socket.localAddress ?? '0.0.0.0');
+    return normalizeHost(this.#socket.localAddress ?? '0.0.0.0');
   }
 
   queuedBytes(): number {

@@ -5,31 +5,41 @@
 import { assert } from '../base/assert.ts';
 import type { EndpointType } from '../wire/h323/h225-common.ts';
 import { isWildcard } from './addresses.ts';
-import { Connection, type ConnectionOwner } from './connection.ts';
-import type { Core, Home, StackCall } from './core.ts';
+import { TpktConnection, type TpktConnectionOwner } from './connection.ts';
+import type { H323Core, StackCall, TerminalContext } from './core.ts';
 import { AnsweringCall } from './incoming-call.ts';
 import { OutgoingCall } from './outgoing-call.ts';
 import { RasClient } from './ras/client.ts';
 import type { Ras, RasComponents } from './ras/types.ts';
 import { readSignal } from './signal.ts';
-import type { Address, CallInit, H323Call, Pipe, RegisterInit, Registration, TcpListener, Terminal, TerminalInit } from './types.ts';
+import type {
+  H323Address,
+  H323Call,
+  H323CallInit,
+  H323RegisterInit,
+  H323Registration,
+  H323Terminal,
+  H323TerminalInit,
+  TcpListener,
+  TcpStream,
+} from './types.ts';
 
 /** Call references have 15 bits, and 0 means all calls. */
 const CALL_REFERENCE_MAX = 0x7fff;
 
-export class StackTerminal implements Terminal, Home, ConnectionOwner {
-  readonly core: Core;
-  readonly init: TerminalInit;
+export class StackTerminal implements H323Terminal, TerminalContext, TpktConnectionOwner {
+  readonly core: H323Core;
+  readonly init: H323TerminalInit;
   readonly endpointType: EndpointType;
   readonly calls = new Set<StackCall>();
-  address: Address | null = null;
+  address: H323Address | null = null;
   ras: Ras | null = null;
   readonly #rasComponents: RasComponents;
-  readonly #strangers = new Set<Connection>();
+  readonly #unidentified = new Set<TpktConnection>();
   #listener: TcpListener | null = null;
   #callReference: number;
 
-  constructor(core: Core, rasComponents: RasComponents, endpointType: EndpointType, init: TerminalInit) {
+  constructor(core: H323Core, rasComponents: RasComponents, endpointType: EndpointType, init: H323TerminalInit) {
     this.core = core;
     this.init = init;
     this.endpointType = endpointType;
@@ -43,7 +53,7 @@ export class StackTerminal implements Terminal, Home, ConnectionOwner {
     this.address = { host: advertisedHost, port: this.#listener.port };
   }
 
-  register(init: RegisterInit): Registration {
+  register(init: H323RegisterInit): H323Registration {
     const { address } = this;
     assert(address !== null && !isWildcard(address.host), 'a terminal that registers must listen on a specific address');
     this.ras?.close();
@@ -51,7 +61,7 @@ export class StackTerminal implements Terminal, Home, ConnectionOwner {
     return this.ras;
   }
 
-  call(init: CallInit): H323Call {
+  call(init: H323CallInit): H323Call {
     this.#callReference = (this.#callReference % CALL_REFERENCE_MAX) + 1;
     const call = new OutgoingCall(this, this.#callReference, init);
     if (!this.core.terminals.has(this)) call.abandon();
@@ -60,43 +70,43 @@ export class StackTerminal implements Terminal, Home, ConnectionOwner {
 
   cut(): void {
     for (const call of this.calls) call.cut();
-    this.#dropStrangers();
+    this.#dropUnidentified();
     this.ras?.cut();
   }
 
   close(): void {
     for (const call of this.calls) call.abandon();
-    this.#dropStrangers();
+    this.#dropUnidentified();
     this.ras?.close();
     this.#listener?.close();
     this.#listener = null;
     this.core.terminals.delete(this);
   }
 
-  onPacket(payload: Uint8Array, connection: Connection): void {
-    this.#strangers.delete(connection);
+  onPacket(payload: Uint8Array, connection: TpktConnection): void {
+    this.#unidentified.delete(connection);
     const signal = readSignal(payload);
     if (typeof signal !== 'string' && signal.arrival !== undefined) return AnsweringCall.take(this, connection, signal, signal.arrival);
     this.core.count(typeof signal === 'string' || signal.kind === 'setup' ? 'malformed' : 'stray');
     connection.destroy();
   }
 
-  onLost(_failure: unknown, connection: Connection): void {
-    this.#strangers.delete(connection);
+  onLost(_failure: unknown, connection: TpktConnection): void {
+    this.#unidentified.delete(connection);
   }
 
-  #accept(pipe: Pipe): Connection | null {
-    if (this.#strangers.size >= this.core.limits.strangers) {
+  #accept(pipe: TcpStream): TpktConnection | null {
+    if (this.#unidentified.size >= this.core.limits.unidentifiedConnections) {
       this.core.count('overload');
       return null;
     }
-    const connection = Connection.accept(this.core, pipe, this);
-    this.#strangers.add(connection);
+    const connection = TpktConnection.accept(this.core, pipe, this);
+    this.#unidentified.add(connection);
     return connection;
   }
 
-  #dropStrangers(): void {
-    for (const connection of this.#strangers) connection.destroy();
-    this.#strangers.clear();
+  #dropUnidentified(): void {
+    for (const connection of this.#unidentified) connection.destroy();
+    this.#unidentified.clear();
   }
 }

@@ -6,10 +6,10 @@ import type { Clock } from '../base/clock.ts';
 import type { ErrorFields } from '../base/error-fields.ts';
 import type { Trace } from '../base/trace.ts';
 import type { UdpNetwork } from '../media/udp.ts';
-import type { Address, Alias } from './addresses.ts';
-import type { Channel, ControlEvent, LocalMedia } from './control/types.ts';
+import type { H323Address, H323Alias } from './addresses.ts';
+import type { H245Event, H323LocalMedia, LogicalChannel } from './control/types.ts';
 
-export type { Address, Alias };
+export type { H323Address, H323Alias };
 
 export interface H323Timers {
   /** Timeout for a TCP connection, and for completing a partial packet. */
@@ -28,16 +28,16 @@ export interface H323Timers {
 export interface H323Limits {
   readonly calls: number;
   /** Connections per terminal that have not sent a Setup yet. */
-  readonly strangers: number;
+  readonly unidentifiedConnections: number;
   /** Queued bytes at which a connection counts as stuck. */
   readonly connectionQueueBytes: number;
 }
 
 /** TCP connections from and to the stack's address. */
 export interface Tcp {
-  connect(to: Address, reader: PipeReader): Pipe;
+  connect(to: H323Address, reader: TcpStreamReader): TcpStream;
   /** Port 0 picks any free port. A connection that gets no reader is closed. */
-  listen(port: number, onPipe: (pipe: Pipe, from: Address) => PipeReader | null): Promise<TcpListener>;
+  listen(port: number, onPipe: (pipe: TcpStream, from: H323Address) => TcpStreamReader | null): Promise<TcpListener>;
 }
 
 export interface TcpListener {
@@ -46,7 +46,7 @@ export interface TcpListener {
   close(): void;
 }
 
-export interface Pipe {
+export interface TcpStream {
   localHost(): string;
   /** Bytes written but not yet accepted by the kernel. */
   queuedBytes(): number;
@@ -55,7 +55,7 @@ export interface Pipe {
 }
 
 /** Callbacks are never invoked synchronously from a method call. */
-export interface PipeReader {
+export interface TcpStreamReader {
   /** Outgoing connections only. */
   onOpen(): void;
   /** `bytes` is valid only during the callback. */
@@ -90,37 +90,37 @@ export interface H323StackInit {
 /** Created by `createH323Stack` in stack.ts. */
 export interface H323Stack {
   /** Rejects with a socket error. */
-  createTerminal(init: TerminalInit): Promise<Terminal>;
+  createTerminal(init: H323TerminalInit): Promise<H323Terminal>;
   gauges(): { readonly terminals: number; readonly calls: number; readonly connections: number };
   /** Stops all further messages and events. */
   close(): Promise<void>;
 }
 
 /** The procedures to offer or accept. The stack falls back if a peer declines them. */
-export interface Procedures {
+export interface H323Procedures {
   readonly isFastConnect: boolean;
   readonly isTunnelling: boolean;
   /** Starts H.245 before Connect, in the Setup if tunneling. */
   readonly isEarlyH245: boolean;
 }
 
-export interface TerminalInit {
+export interface H323TerminalInit {
   readonly role: 'terminal' | 'mcu';
-  readonly aliases: readonly Alias[];
+  readonly aliases: readonly H323Alias[];
   readonly displayName: string;
-  readonly procedures: Procedures;
+  readonly procedures: H323Procedures;
   /** Port for incoming calls, or 0 for any. The terminal listens only if this or `onCall` is set, and must listen in order to register. */
   readonly listenPort?: number;
   /** If absent, calls are rejected. */
-  readonly onCall?: (call: IncomingCall) => void;
+  readonly onCall?: (call: H323IncomingCall) => void;
 }
 
-export interface Terminal {
+export interface H323Terminal {
   /** Null if the terminal does not listen. */
-  readonly address: Address | null;
+  readonly address: H323Address | null;
   /** Registers with a gatekeeper. Later calls request admission. */
-  register(init: RegisterInit): Registration;
-  call(init: CallInit): H323Call;
+  register(init: H323RegisterInit): H323Registration;
+  call(init: H323CallInit): H323Call;
   /** Simulates a brief network outage: calls end without notifying the peer, and the terminal registers again. */
   cut(): void;
   /** Drops all calls and the registration without notifying any peer. */
@@ -139,8 +139,8 @@ export interface H323Failure {
   readonly side: 'target' | 'generator';
 }
 
-export interface RegisterInit {
-  readonly gatekeeper: Address;
+export interface H323RegisterInit {
+  readonly gatekeeper: H323Address;
   readonly gatekeeperId: string | null;
   /** Sends a GRQ first. */
   readonly isDiscovering: boolean;
@@ -148,42 +148,42 @@ export interface RegisterInit {
   /** H.235.1. */
   readonly auth: { readonly user: string; readonly password: string } | null;
   readonly dueMs: number;
-  readonly onEvent: (event: RegistrationEvent) => void;
+  readonly onEvent: (event: H323RegistrationEvent) => void;
 }
 
-export type RegistrationEvent =
+export type H323RegistrationEvent =
   | { readonly kind: 'registered'; readonly atMs: number; readonly responseMs: number }
   /** The terminal is unregistered until `refresh`. `isTransient` means that a retry may succeed. */
-  | ({ readonly kind: 'failed'; readonly isPassing: boolean; readonly atMs: number; readonly responseMs: number } & H323Failure)
+  | ({ readonly kind: 'failed'; readonly isTransient: boolean; readonly atMs: number; readonly responseMs: number } & H323Failure)
   | { readonly kind: 'unregistered' }
   /** A RAS request other than RRQ completed. `responseMs` is null if it was rejected or timed out. */
   | { readonly kind: 'response'; readonly request: 'GRQ' | 'ARQ' | 'BRQ' | 'DRQ' | 'URQ'; readonly responseMs: number | null };
 
-export interface Registration {
+export interface H323Registration {
   state(): 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered';
   refresh(): void;
   unregister(): void;
 }
 
-export interface CallInit {
-  readonly to: readonly Alias[];
+export interface H323CallInit {
+  readonly to: readonly H323Alias[];
   /** Null lets the gatekeeper resolve the destination. */
-  readonly address: Address | null;
-  readonly media: LocalMedia;
+  readonly address: H323Address | null;
+  readonly media: H323LocalMedia;
   /** Call rate in one direction, excluding content. The ARQ requests twice this. */
   readonly bitsPerSecond: number;
-  readonly onEvent: CallListener;
+  readonly onEvent: H323EventListener;
 }
 
-export type CallListener = (event: CallEvent, atMs: number) => void;
+export type H323EventListener = (event: H323CallEvent, atMs: number) => void;
 
 /**
  * The last event is always 'failed' (never connected) or 'ended', unless the terminal or stack is closed. 'channels'
  * may precede 'connected' (early media), but 'opened' never does.
  */
-export type CallEvent =
+export type H323CallEvent =
   | { readonly kind: 'proceeding' | 'alerting' | 'connected' }
-  | ControlEvent
+  | H245Event
   | ({ readonly kind: 'failed' } & H323Failure)
   /** `by` is local, remote, gatekeeper, transport, protocol, cut, or the cause of an H.245 failure. */
   | { readonly kind: 'ended'; readonly by: string; readonly detail: string };
@@ -191,7 +191,7 @@ export type CallEvent =
 export interface H323Call {
   readonly direction: 'out' | 'in';
   /** Returns the open logical channels. */
-  channels(): readonly Channel[];
+  channels(): readonly LogicalChannel[];
   /** Whether the peer has put the call on hold with an empty capability set. */
   isPaused(): boolean;
   /** Sends DTMF digits as userInputIndication. */
@@ -206,20 +206,20 @@ export interface H323Call {
   hangUp(): void;
 }
 
-export type Refusal = 'busy' | 'not-found' | 'declined' | 'unavailable' | 'overload';
+export type H323RejectReason = 'busy' | 'not-found' | 'declined' | 'unavailable' | 'overload';
 
-export interface IncomingCall extends H323Call {
-  readonly from: readonly Alias[];
-  readonly to: readonly Alias[];
+export interface H323IncomingCall extends H323Call {
+  readonly from: readonly H323Alias[];
+  readonly to: readonly H323Alias[];
   /** The call identifier, in hex. */
   readonly id: string;
   /** The local address that the caller connected to. */
   readonly localHost: string;
   /** Must be called within `onCall`, unless the call is rejected there. */
-  listen(onEvent: CallListener): void;
+  listen(onEvent: H323EventListener): void;
   /** Must precede `ring` and `answer`, but may be called after `onCall` returns. H.245 waits for it. */
-  accept(media: LocalMedia): void;
+  accept(media: H323LocalMedia): void;
   ring(): void;
   answer(): void;
-  reject(why: Refusal): void;
+  reject(why: H323RejectReason): void;
 }

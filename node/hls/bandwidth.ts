@@ -5,7 +5,7 @@
 const FAST_HALF_LIFE_S = 3;
 const SLOW_HALF_LIFE_S = 9;
 const FIRST_BYTE_MS_ASSUMED = 100;
-const WEIGHT_ENOUGH = 0.001;
+const WEIGHT_MIN = 0.001;
 /** Very short downloads give imprecise throughput samples. */
 const LOAD_MS_MIN = 50;
 
@@ -29,7 +29,7 @@ class MovingAverage {
   }
 }
 
-export class Bandwidth {
+export class BandwidthEstimator {
   #fast = new MovingAverage(FAST_HALF_LIFE_S);
   #slow = new MovingAverage(SLOW_HALF_LIFE_S);
   #firstByte = new MovingAverage(SLOW_HALF_LIFE_S);
@@ -57,15 +57,15 @@ export class Bandwidth {
     this.#assumedBps = assumedBps;
   }
 
-  get isKnown(): boolean {
-    return this.#fast.weight >= WEIGHT_ENOUGH;
+  get canEstimate(): boolean {
+    return this.#fast.weight >= WEIGHT_MIN;
   }
 
   get bps(): number {
-    return this.isKnown ? Math.min(this.#fast.value, this.#slow.value) : this.#assumedBps;
+    return this.canEstimate ? Math.min(this.#fast.value, this.#slow.value) : this.#assumedBps;
   }
 
   get firstByteMs(): number {
-    return this.#firstByte.weight >= WEIGHT_ENOUGH ? this.#firstByte.value : FIRST_BYTE_MS_ASSUMED;
+    return this.#firstByte.weight >= WEIGHT_MIN ? this.#firstByte.value : FIRST_BYTE_MS_ASSUMED;
   }
 }

@@ -2,18 +2,18 @@
 // bandwidth estimation. A player has one loader for playlists and one for media, because it loads both concurrently.
 // http-loader.ts is the real implementation; tests use a simulated link.
 
-import type { Place } from '../http/types.ts';
+import type { SplitUrl } from '../http/types.ts';
 import type { ByteRange } from './playlist-types.ts';
 
 /** Request names, as shown in the per-request table. */
-export type RequestName = 'playlist' | 'playlist, held' | 'segment' | 'part' | 'audio segment' | 'subtitles' | 'init' | 'key';
+export type HlsRequestName = 'playlist' | 'playlist, held' | 'segment' | 'part' | 'audio segment' | 'subtitles' | 'init' | 'key';
 
-export interface Wish {
-  readonly name: RequestName;
-  readonly place: Place;
+export interface LoadRequest {
+  readonly name: HlsRequestName;
+  readonly url: SplitUrl;
   readonly range: ByteRange | null;
   /** True if the body is kept. Otherwise its bytes are counted and discarded. */
-  readonly isRead: boolean;
+  readonly keepsBody: boolean;
   readonly dueMs: number;
   readonly timeoutMs: number;
   /** Timeout for the first byte, if shorter than `timeoutMs`. */
@@ -22,7 +22,7 @@ export interface Wish {
   readonly isClear?: boolean;
 }
 
-export interface Loaded {
+export interface LoadResult {
   /** `cut`: aborted by abort(), or because the viewer is leaving. */
   readonly ended: 'ok' | 'failed' | 'cut';
   /** 0 if there was no response. */
@@ -33,7 +33,7 @@ export interface Loaded {
   readonly totalMs: number;
   readonly endMs: number;
   /** The final URL, after redirects. */
-  readonly place: Place;
+  readonly url: SplitUrl;
   /** Value of the Age header, in seconds. */
   readonly ageS: number;
   /** Valid until the next request. */
@@ -41,10 +41,10 @@ export interface Loaded {
   readonly content: () => Uint8Array;
 }
 
-export interface Channel {
-  readonly get: (wish: Wish) => Promise<Loaded>;
+export interface HlsLoader {
+  readonly get: (request: LoadRequest) => Promise<LoadResult>;
   /** Returns the bytes received so far and the time to first byte of the current request. */
   readonly progress: () => { readonly bytes: number; readonly firstByteMs: number };
   /** Aborts the current request. */
-  readonly giveUp: () => void;
+  readonly abort: () => void;
 }

@@ -3,7 +3,7 @@
 
 import type { Clock, TimerEntry } from '../base/clock.ts';
 
-export class Doze {
+export class InterruptibleSleep {
   readonly #clock: Clock;
   #entry: TimerEntry | null = null;
   #resolve: (() => void) | null = null;

@@ -3,77 +3,86 @@
 
 import type { ReportError } from '../base/error-fields.ts';
 import { HttpClient } from '../http/client.ts';
-import { complaintOf, describeResponse } from '../http/complaint.ts';
+import { describeResponse, requestErrorOf } from '../http/complaint.ts';
 import type { CookieJar } from '../http/cookies.ts';
 import { cookieSecrets } from '../http/excerpt.ts';
-import { REDIRECTS } from '../http/redirect.ts';
-import type { SlowLine } from '../http/slow-line.ts';
-import type { Transport } from '../http/transport.ts';
-import type { HttpAnswer, SharedMemory } from '../http/types.ts';
+import { REDIRECT_STATUSES } from '../http/redirect.ts';
+import type { ReadThrottle } from '../http/slow-line.ts';
+import type { HttpTransport } from '../http/transport.ts';
+import type { BodyMemoryBudget, HttpResponse } from '../http/types.ts';
 import { withoutQuery } from './addresses.ts';
-import type { Channel, Loaded, Wish } from './channel.ts';
-import { Doze } from './doze.ts';
+import type { HlsLoader, LoadRequest, LoadResult } from './channel.ts';
+import { InterruptibleSleep } from './doze.ts';
 import type { HlsSeries } from './metrics.ts';
 
-export interface Viewer {
-  readonly transport: Transport;
+export interface HttpLoaderContext {
+  readonly transport: HttpTransport;
   readonly cookies: CookieJar;
   /** Header names and values, alternating. */
   readonly fields: readonly string[];
   /** Header fields for the stream's own origin, used instead of `fields`. Credentials in the URL must not be sent to other origins. */
   readonly home: { readonly origin: string; readonly fields: readonly string[] };
   readonly series: HlsSeries;
-  readonly line: SlowLine | null;
+  readonly line: ReadThrottle | null;
   readonly delayMs: number;
-  readonly memory: SharedMemory;
+  readonly memory: BodyMemoryBudget;
   readonly fail: ReportError;
-  readonly broken: (cause: string, example: string) => void;
+  readonly reportGeneratorError: (cause: string, example: string) => void;
 }
 
 const REDIRECTS_MAX = 10;
 const PATH_CHARACTERS = 100;
-const NOTHING = new Uint8Array();
-const CUT = { ended: 'cut', status: 0, bytes: 0, firstByteMs: 0, totalMs: 0, ageS: 0, text: () => '', content: () => NOTHING } as const;
+const EMPTY_BODY = new Uint8Array();
+const ABORTED = {
+  ended: 'cut',
+  status: 0,
+  bytes: 0,
+  firstByteMs: 0,
+  totalMs: 0,
+  ageS: 0,
+  text: () => '',
+  content: () => EMPTY_BODY,
+} as const;
 
-export class HttpChannel implements Channel {
-  readonly #viewer: Viewer;
+export class HttpLoader implements HlsLoader {
+  readonly #context: HttpLoaderContext;
   readonly #client: HttpClient;
-  readonly #doze: Doze;
-  #isGivenUp = false;
+  readonly #delay: InterruptibleSleep;
+  #isAborted = false;
 
-  constructor(viewer: Viewer) {
-    this.#viewer = viewer;
-    this.#client = new HttpClient({ transport: viewer.transport, cookies: viewer.cookies, observer: null, line: viewer.line });
-    this.#doze = new Doze(viewer.transport.clock);
+  constructor(context: HttpLoaderContext) {
+    this.#context = context;
+    this.#client = new HttpClient({ transport: context.transport, cookies: context.cookies, observer: null, line: context.line });
+    this.#delay = new InterruptibleSleep(context.transport.clock);
   }
 
-  async get(wish: Wish): Promise<Loaded> {
-    const { name, place, range, isRead, dueMs, timeoutMs, firstByteMsMax } = wish;
-    const { series, transport, delayMs, memory } = this.#viewer;
+  async get(load: LoadRequest): Promise<LoadResult> {
+    const { name, url, range, keepsBody, dueMs, timeoutMs, firstByteMsMax } = load;
+    const { series, transport, delayMs, memory } = this.#context;
     const startedMs = transport.clock.nowMs();
-    this.#isGivenUp = false;
-    if (delayMs > 0) await this.#doze.until(startedMs + delayMs);
-    if (this.#isGivenUp) return { ...CUT, place, endMs: startedMs };
+    this.#isAborted = false;
+    if (delayMs > 0) await this.#delay.until(startedMs + delayMs);
+    if (this.#isAborted) return { ...ABORTED, url, endMs: startedMs };
     const isPlaylist = name.startsWith('playlist');
-    const headers = this.#headersOf(wish, isPlaylist);
-    const request = { ...place, method: 'GET', headers, body: undefined };
-    const answer = await this.#client.send(request, dueMs, {
+    const headers = this.#headersOf(load, isPlaylist);
+    const request = { ...url, method: 'GET', headers, body: undefined };
+    const response = await this.#client.send(request, dueMs, {
       timeoutMs,
       firstByteMsMax,
       redirectsMax: REDIRECTS_MAX,
-      body: isRead ? 'text' : 'count',
+      body: keepsBody ? 'text' : 'count',
       ...(isPlaylist && { memory }),
     });
-    const { status, bodyBytes, firstByteMs, endMs } = answer;
-    const flaw = flawOf(wish, answer, isPlaylist);
-    const isOk = answer.ended === 'answered' && isContent(status) && flaw === null;
-    const ended = isOk ? 'ok' : answer.ended === 'interrupted' ? 'cut' : 'failed';
+    const { status, bodyBytes, firstByteMs, endMs } = response;
+    const defect = defectOf(load, response, isPlaylist);
+    const isOk = response.ended === 'answered' && isContent(status) && defect === null;
+    const ended = isOk ? 'ok' : response.ended === 'interrupted' ? 'cut' : 'failed';
     // Players tolerate an ignored Range header, but download many times the bytes.
     const isRangeIgnored = isOk && range !== null && status === 200 && bodyBytes !== range.length;
-    if (ended !== 'cut') series.request(name, answer, isOk && !isRangeIgnored);
-    if (ended === 'failed') this.#complain(name, answer, flaw);
+    if (ended !== 'cut') series.request(name, response, isOk && !isRangeIgnored);
+    if (ended === 'failed') this.#reportError(name, response, defect);
     if (isRangeIgnored)
-      this.#complain(name, answer, {
+      this.#reportError(name, response, {
         cause: 'range-ignored',
         why: `requested ${range.length} bytes, but received the whole resource of ${bodyBytes}`,
       });
@@ -84,25 +93,25 @@ export class HttpChannel implements Channel {
       firstByteMs: firstByteMs - startedMs,
       totalMs: endMs - startedMs,
       endMs,
-      place: answer.request,
-      ageS: isOk ? ageOf(answer) : 0,
-      text: () => this.#read(answer),
-      content: () => answer.content(),
+      url: response.request,
+      ageS: isOk ? ageOf(response) : 0,
+      text: () => this.#read(response),
+      content: () => response.content(),
     };
   }
 
-  #headersOf({ place, range, isRead }: Wish, isPlaylist: boolean): readonly string[] {
-    const { home } = this.#viewer;
-    const { fields } = place.origin === home.origin ? home : this.#viewer;
+  #headersOf({ url, range, keepsBody }: LoadRequest, isPlaylist: boolean): readonly string[] {
+    const { home } = this.#context;
+    const { fields } = url.origin === home.origin ? home : this.#context;
     if (range !== null) return [...fields, 'range', `bytes=${range.offset}-${range.offset + range.length - 1}`];
     // Media bodies are inspected as received, so they are requested without compression.
-    return (isRead && !isPlaylist) || fields.includes('accept-encoding') ? fields : [...fields, 'accept-encoding', 'gzip'];
+    return (keepsBody && !isPlaylist) || fields.includes('accept-encoding') ? fields : [...fields, 'accept-encoding', 'gzip'];
   }
 
   /** Releases the body, because a VOD playlist can be megabytes long and its viewer stays for hours. */
-  #read(answer: HttpAnswer): string {
-    const text = answer.text();
-    this.#client.forgetBody();
+  #read(response: HttpResponse): string {
+    const text = response.text();
+    this.#client.releaseBody();
     return text;
   }
 
@@ -111,10 +120,10 @@ export class HttpChannel implements Channel {
     return { bytes: bodyBytes, firstByteMs: firstByteMs - dispatchedMs };
   }
 
-  giveUp(): void {
-    this.#isGivenUp = true;
-    this.#doze.wake();
-    this.#client.giveUp();
+  abort(): void {
+    this.#isAborted = true;
+    this.#delay.wake();
+    this.#client.abort();
   }
 
   cut(): void {
@@ -125,25 +134,25 @@ export class HttpChannel implements Channel {
     this.#client.release();
   }
 
-  #complain(name: string, answer: HttpAnswer, flaw: Flaw | null): void {
-    const { series, cookies, fail, broken } = this.#viewer;
-    if (answer.ended === 'refused') {
-      const { origin } = answer.request;
+  #reportError(name: string, response: HttpResponse, defect: ResponseDefect | null): void {
+    const { series, cookies, fail, reportGeneratorError } = this.#context;
+    if (response.ended === 'refused') {
+      const { origin } = response.request;
       series.error('target-refused');
       return fail('target-refused', `${name}: the stream refers to ${origin}, which is not among the run's targets: add it to them`);
     }
-    const what = `${name} ${withoutQuery(answer.request.path).slice(0, PATH_CHARACTERS)}`;
+    const what = `${name} ${withoutQuery(response.request.path).slice(0, PATH_CHARACTERS)}`;
     const { side, cause, example, fields } =
-      flaw === null
-        ? complaintOf(what, answer, () => describeResponse(answer, () => cookieSecrets(cookies, answer)))
-        : { side: 'target', cause: flaw.cause, example: `${what}: ${flaw.why}`, fields: {} };
+      defect === null
+        ? requestErrorOf(what, response, () => describeResponse(response, () => cookieSecrets(cookies, response)))
+        : { side: 'target', cause: defect.cause, example: `${what}: ${defect.why}`, fields: {} };
     series.error(cause);
     if (side === 'target') fail(cause, example, { ...fields, request: name });
-    else broken(cause, example);
+    else reportGeneratorError(cause, example);
   }
 }
 
-interface Flaw {
+interface ResponseDefect {
   readonly cause: string;
   readonly why: string;
 }
@@ -151,25 +160,26 @@ interface Flaw {
 const isContent = (status: number): boolean => status === 200 || status === 206;
 
 /** Detects errors in a response that its status does not show. */
-function flawOf({ name, isRead, isClear }: Wish, answer: HttpAnswer, isPlaylist: boolean): Flaw | null {
-  const { ended, status, redirects, bodyBytes } = answer;
+function defectOf({ name, keepsBody, isClear }: LoadRequest, response: HttpResponse, isPlaylist: boolean): ResponseDefect | null {
+  const { ended, status, redirects, bodyBytes } = response;
   if (ended === 'timeout' && status !== 0) {
     return {
       cause: 'timeout',
-      why: `received ${bodyBytes} bytes, but the response did not finish within ${Math.round(answer.endMs - answer.dueMs)} ms`,
+      why: `received ${bodyBytes} bytes, but the response did not finish within ${Math.round(response.endMs - response.dueMs)} ms`,
     };
   }
   if (ended !== 'answered') return null;
-  if (REDIRECTS.has(status) && redirects >= REDIRECTS_MAX) return { cause: 'redirect-limit', why: `more than ${REDIRECTS_MAX} redirects` };
+  if (REDIRECT_STATUSES.has(status) && redirects >= REDIRECTS_MAX)
+    return { cause: 'redirect-limit', why: `more than ${REDIRECTS_MAX} redirects` };
   if (!isContent(status)) return null;
-  if (isRead && answer.bodyProblem !== null) return { cause: 'body-unreadable', why: answer.bodyProblem };
+  if (keepsBody && response.bodyProblem !== null) return { cause: 'body-unreadable', why: response.bodyProblem };
   // Subtitle segments are empty when there is no speech.
   if (bodyBytes === 0 && !isPlaylist && name !== 'subtitles') return { cause: 'not-media', why: 'an empty response' };
-  return isClear === true && isPage(answer) ? { cause: 'not-media', why: `an HTML page of ${bodyBytes} bytes` } : null;
+  return isClear === true && isHtmlPage(response) ? { cause: 'not-media', why: `an HTML page of ${bodyBytes} bytes` } : null;
 }
 
 /** Uses the first byte where possible, because servers label media with many different content types. */
-const isPage = ({ leadByte, headers }: HttpAnswer): boolean =>
+const isHtmlPage = ({ leadByte, headers }: HttpResponse): boolean =>
   headers['content-encoding'] === undefined ? leadByte === '<'.charCodeAt(0) : /^text\/html/i.test(headers['content-type'] ?? '');
 
-const ageOf = ({ headers }: HttpAnswer): number => Math.max(0, Number(headers.age) || 0);
+const ageOf = ({ headers }: HttpResponse): number => Math.max(0, Number(headers.age) || 0);

@@ -1,7 +1,7 @@
 // Metrics of HLS viewers: quality of experience, and the requests of their players. The series are resolved once per group.
 
-import type { SocketFigures } from '../http/sockets.ts';
-import type { HttpAnswer } from '../http/types.ts';
+import type { SocketMetrics } from '../http/sockets.ts';
+import type { HttpResponse } from '../http/types.ts';
 import type { MetricDeclaration, Recorder } from '../report/stats-types.ts';
 
 export const hlsMetrics = [
@@ -63,12 +63,12 @@ export interface HlsSeries {
   readonly bitrate: Trend;
   readonly switchedUp: Counter;
   readonly switchedDown: Counter;
-  readonly loadShare: Trend;
+  readonly loadTimeRatio: Trend;
   readonly stale: Counter;
-  readonly fellOut: Counter;
+  readonly fellBehindWindow: Counter;
   readonly restarts: Counter;
-  readonly sockets: SocketFigures;
-  readonly request: (name: string, answer: HttpAnswer, isOk: boolean) => void;
+  readonly sockets: SocketMetrics;
+  readonly request: (name: string, response: HttpResponse, isOk: boolean) => void;
   readonly error: (cause: string) => void;
 }
 
@@ -84,9 +84,9 @@ export function createHlsSeries(recorder: Recorder): HlsSeries {
     bitrate: recorder.trend('hls_bitrate'),
     switchedUp: recorder.counter('hls_switches', { to: 'better' }),
     switchedDown: recorder.counter('hls_switches', { to: 'worse' }),
-    loadShare: recorder.trend('hls_load_share'),
+    loadTimeRatio: recorder.trend('hls_load_share'),
     stale: recorder.counter('hls_stale_playlists'),
-    fellOut: recorder.counter('hls_fell_out'),
+    fellBehindWindow: recorder.counter('hls_fell_out'),
     restarts: recorder.counter('hls_restarts'),
     sockets: {
       bytesSent: recorder.counter('data_sent'),
@@ -94,18 +94,18 @@ export function createHlsSeries(recorder: Recorder): HlsSeries {
       connecting: recorder.trend('hls_connecting'),
       resent: recorder.counter('hls_reqs_resent'),
     },
-    request(name, answer, isOk) {
+    request(name, response, isOk) {
       let series = requests.get(name);
       if (series === undefined) {
         series = { duration: recorder.trend('hls_req_duration', { name }), failed: recorder.rate('hls_req_failed', { name }) };
         requests.set(name, series);
       }
-      const { ended, endMs, dueMs, sentMs } = answer;
+      const { ended, endMs, dueMs, sentMs } = response;
       // A refused connection fails fast and would distort the latency. A connection that breaks after sending did cost
       // waiting time.
       if (ended !== 'refused' && (ended !== 'failed' || !Number.isNaN(sentMs))) series.duration.record(endMs - dueMs);
       series.failed.add(!isOk);
-      const isHit = isOk ? fromCache(answer) : null;
+      const isHit = isOk ? isCacheHit(response) : null;
       if (isHit !== null) cacheHits.add(isHit);
     },
     error(cause) {
@@ -122,12 +122,12 @@ export function createHlsSeries(recorder: Recorder): HlsSeries {
 const CACHE_FIELDS = ['x-cache', 'cf-cache-status', 'x-cache-status', 'x-proxy-cache'] as const;
 
 /** Returns whether the cache nearest to the viewer (the last one listed) reports a hit, or null if no header reports a cache status. */
-export function fromCache({ headers }: Pick<HttpAnswer, 'headers'>): boolean | null {
+export function isCacheHit({ headers }: Pick<HttpResponse, 'headers'>): boolean | null {
   for (const name of CACHE_FIELDS) {
-    const told = headers[name];
-    if (typeof told !== 'string') continue;
-    const hit = told.search(/hit(?!.*hit)/i);
-    const miss = told.search(/(miss|expired|bypass|dynamic|pass)(?!.*(miss|expired|bypass|dynamic|pass))/i);
+    const value = headers[name];
+    if (typeof value !== 'string') continue;
+    const hit = value.search(/hit(?!.*hit)/i);
+    const miss = value.search(/(miss|expired|bypass|dynamic|pass)(?!.*(miss|expired|bypass|dynamic|pass))/i);
     if (hit !== miss) return hit > miss;
   }
   return headers.age === undefined ? null : Number(headers.age) > 0;

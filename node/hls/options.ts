@@ -3,11 +3,11 @@
 
 import { z } from 'zod';
 import { linkFields } from '../plan/call-shape.ts';
-import { bitrateShape, durationShape, headersShape, shareShape, thinkShape } from '../plan/option-shapes.ts';
+import { bitrateSchema, durationSchema, headersSchema, percentageSchema, thinkSchema } from '../plan/option-shapes.ts';
 
 export const streamFields = {
   url: z.string().min(1).describe('URL of the playlist (.m3u8). May contain ${...}.'),
-  headers: headersShape.default({}).describe('Sent with every request.'),
+  headers: headersSchema.default({}).describe('Sent with every request.'),
   ...linkFields,
   http2: z.boolean().default(true).describe('Offer HTTP/2 to https:// targets, as browsers do.'),
   quality: z
@@ -17,7 +17,9 @@ export const streamFields = {
       'Rendition selection. auto: ABR by bandwidth and buffer, as in hls.js; buffer: by buffer level only; highest or lowest: fixed.',
     ),
   lowLatency: z.boolean().default(true).describe('Uses Low-Latency HLS partial segments if the stream has them.'),
-  buffer: durationShape.optional().describe('Maximum forward buffer. The default is that of browsers: 60 MB or 30 s, whichever is longer.'),
+  buffer: durationSchema
+    .optional()
+    .describe('Maximum forward buffer. The default is that of browsers: 60 MB or 30 s, whichever is longer.'),
   audio: z
     .string()
     .min(1)
@@ -28,9 +30,9 @@ export const streamFields = {
   lines: z
     .array(
       z.strictObject({
-        share: shareShape.describe('Fraction of the viewers that have this link.'),
-        down: bitrateShape.optional().describe('Downstream bandwidth of the link.'),
-        delay: durationShape.optional().describe('Latency added to each request.'),
+        share: percentageSchema.describe('Fraction of the viewers that have this link.'),
+        down: bitrateSchema.optional().describe('Downstream bandwidth of the link.'),
+        delay: durationSchema.optional().describe('Latency added to each request.'),
       }),
     )
     .max(20)
@@ -43,14 +45,14 @@ export const streamFields = {
     .boolean()
     .default(false)
     .describe('One viewer in a hundred verifies that its segments are media, have the declared duration and leave no gaps.'),
-  seek: thinkShape.optional().describe('Interval between seeks to a random position in the stream.'),
+  seek: thinkSchema.optional().describe('Interval between seeks to a random position in the stream.'),
   repeat: z.boolean().default(false).describe('Replays an on-demand stream when it ends, and treats the end of a live stream as an error.'),
-  timeout: durationShape
+  timeout: durationSchema
     .default(20_000)
     .describe(
       'Timeout for playlists and keys. A segment may take six times as long, but its first byte must arrive within half of this time.',
     ),
-  restart: thinkShape.optional().describe('Wait before a player restarts after a fatal error. Default: 3s.'),
+  restart: thinkSchema.optional().describe('Wait before a player restarts after a fatal error. Default: 3s.'),
 };
 
 export type StreamOptions = z.output<z.ZodObject<typeof streamFields>>;

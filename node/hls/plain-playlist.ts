@@ -2,7 +2,7 @@
 // that players ignore and on non-ASCII titles, treats an apostrophe as a quotation mark, lets a key of one format
 // replace that of another, and drops the tags of a segment that so far has only parts.
 
-import type { Variable } from './playlist-types.ts';
+import type { PlaylistVariable } from './playlist-types.ts';
 
 /** URI of a placeholder segment appended after the last one. It receives the tags of the segment that is still being produced. */
 export const OPEN_URI = '\ue001';
@@ -15,8 +15,8 @@ const SEGMENT_TAGS = /^#EXT-X-(BYTERANGE|DISCONTINUITY|KEY|MAP|PROGRAM-DATE-TIME
 /** Limited because every viewer processes the variables on each reload. */
 const VARIABLES_MAX = 100;
 
-export function plainPlaylist(written: string): { readonly text: string; readonly variables: readonly Variable[] } {
-  const lines = written.split(/[\r\n]+/).map((line) => line.trim());
+export function sanitizePlaylist(original: string): { readonly text: string; readonly variables: readonly PlaylistVariable[] } {
+  const lines = original.split(/[\r\n]+/).map((line) => line.trim());
   const isMain = lines.some((line) => line.startsWith('#EXT-X-STREAM-INF:'));
   const hasOwnKey = lines.some((line) => isKey(line) && !isForeignKey(line));
   const isNeeded = (line: string): boolean =>
@@ -41,12 +41,12 @@ export function plainPlaylist(written: string): { readonly text: string; readonl
 }
 
 /** Restores an attribute value of the sanitized playlist to its original form. */
-export const asWritten = (value: string): string => value.replaceAll(APOSTROPHE, "'");
+export const restoreAttribute = (value: string): string => value.replaceAll(APOSTROPHE, "'");
 
 const isKey = (line: string): boolean => line.startsWith('#EXT-X-KEY:');
 const isForeignKey = (line: string): boolean => isKey(line) && /KEYFORMAT="(?!identity")/.test(line);
 
-function variableOf(line: string): Variable {
+function variableOf(line: string): PlaylistVariable {
   const [, attribute, name = ''] = /[:,] ?(NAME|QUERYPARAM|IMPORT)="([^"]*)"/.exec(line) ?? [];
   if (attribute === 'NAME') return { name, from: 'value', value: /VALUE="([^"]*)"/.exec(line)?.[1] ?? '' };
   return { name, from: attribute === 'IMPORT' ? 'main' : 'query' };

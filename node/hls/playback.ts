@@ -9,7 +9,7 @@ export interface PlaybackSink {
 }
 
 /** Buffer needed to start or resume. As in browsers, it is small. */
-const ENOUGH_S = 0.1;
+const BUFFER_S_MIN = 0.1;
 /** Duration of one frame. Shorter stalls are not reported. */
 const FRAME_MS = 40;
 
@@ -17,14 +17,14 @@ export class Playback {
   readonly #sink: PlaybackSink;
   #positionS = 0;
   /** End of the buffered range. */
-  #readyS = 0;
+  #bufferedS = 0;
   #atMs = Number.NaN;
   /** Start of the current stall, or NaN while playing. */
-  #stillMs = Number.NaN;
+  #stalledSinceMs = Number.NaN;
   #isOver = false;
   /** Time spent playing and stalled since the last call of takeTimes. */
-  #movedMs = 0;
-  #stoodMs = 0;
+  #playedMs = 0;
+  #stalledMs = 0;
 
   constructor(sink: PlaybackSink) {
     this.#sink = sink;
@@ -34,89 +34,89 @@ export class Playback {
     return !Number.isNaN(this.#atMs);
   }
 
-  get isStill(): boolean {
-    return !Number.isNaN(this.#stillMs);
+  get isStalled(): boolean {
+    return !Number.isNaN(this.#stalledSinceMs);
   }
 
   /** Before the first frame, sets the start position. Later, seeks and stalls until media is buffered at the new position. */
   seek(positionS: number, nowMs: number): void {
-    this.#go(nowMs);
+    this.#advance(nowMs);
     this.#positionS = positionS;
-    this.#readyS = positionS;
+    this.#bufferedS = positionS;
     this.#isOver = false;
   }
 
   /** Skips a gap in the stream. The buffer level does not change. */
   skip(lengthS: number, nowMs: number): void {
-    this.#go(nowMs);
+    this.#advance(nowMs);
     this.#positionS += lengthS;
-    this.#readyS += lengthS;
+    this.#bufferedS += lengthS;
   }
 
   /** Returns the start of the current stall, or `nowMs` while playing. */
-  stillSinceMs(nowMs: number): number {
-    this.#go(nowMs);
-    return this.isStill ? this.#stillMs : nowMs;
+  stalledSinceMs(nowMs: number): number {
+    this.#advance(nowMs);
+    return this.isStalled ? this.#stalledSinceMs : nowMs;
   }
 
   positionS(nowMs: number): number {
-    this.#go(nowMs);
+    this.#advance(nowMs);
     return this.#positionS;
   }
 
   /** Extends the buffer to `untilS`. `isAll` means that this is the end of the stream. */
-  ready(untilS: number, isAll: boolean, nowMs: number): void {
-    this.#go(nowMs);
-    this.#readyS = Math.max(this.#readyS, untilS);
+  bufferUntil(untilS: number, isAll: boolean, nowMs: number): void {
+    this.#advance(nowMs);
+    this.#bufferedS = Math.max(this.#bufferedS, untilS);
     this.#isOver = isAll;
-    const isEnough = this.#readyS - this.#positionS >= ENOUGH_S;
+    const isEnough = this.#bufferedS - this.#positionS >= BUFFER_S_MIN;
     if (!isEnough) return;
     if (!this.hasBegun) {
       this.#atMs = nowMs;
       this.#sink.firstFrame(nowMs);
-    } else if (this.isStill) this.#goOn(nowMs);
+    } else if (this.isStalled) this.#resume(nowMs);
   }
 
   /** Returns the forward buffer, in seconds. */
-  aheadS(nowMs: number): number {
-    this.#go(nowMs);
-    return this.#readyS - this.#positionS;
+  bufferedAheadS(nowMs: number): number {
+    this.#advance(nowMs);
+    return this.#bufferedS - this.#positionS;
   }
 
   /** Returns true if the stream has been played to its end. */
   isAtEnd(nowMs: number): boolean {
-    return this.#isOver && this.hasBegun && this.aheadS(nowMs) < ENOUGH_S;
+    return this.#isOver && this.hasBegun && this.bufferedAheadS(nowMs) < BUFFER_S_MIN;
   }
 
   /** Returns the time spent playing and stalled since the last call. */
-  takeTimes(nowMs: number): { readonly movedMs: number; readonly stoodMs: number } {
-    this.#go(nowMs);
-    const times = { movedMs: this.#movedMs, stoodMs: this.#stoodMs };
-    this.#movedMs = 0;
-    this.#stoodMs = 0;
+  takeTimes(nowMs: number): { readonly playedMs: number; readonly stalledMs: number } {
+    this.#advance(nowMs);
+    const times = { playedMs: this.#playedMs, stalledMs: this.#stalledMs };
+    this.#playedMs = 0;
+    this.#stalledMs = 0;
     return times;
   }
 
   /** Stops playback and reports any stall in progress. */
   end(nowMs: number): void {
-    this.#go(nowMs);
-    if (this.isStill) this.#goOn(nowMs);
+    this.#advance(nowMs);
+    if (this.isStalled) this.#resume(nowMs);
   }
 
-  #goOn(nowMs: number): void {
-    if (nowMs - this.#stillMs >= FRAME_MS) this.#sink.stalled(nowMs - this.#stillMs);
-    this.#stillMs = Number.NaN;
+  #resume(nowMs: number): void {
+    if (nowMs - this.#stalledSinceMs >= FRAME_MS) this.#sink.stalled(nowMs - this.#stalledSinceMs);
+    this.#stalledSinceMs = Number.NaN;
   }
 
-  #go(nowMs: number): void {
+  #advance(nowMs: number): void {
     if (!this.hasBegun || nowMs <= this.#atMs) return;
     const passedMs = nowMs - this.#atMs;
-    const leftMs = Math.max(0, (this.#readyS - this.#positionS) * 1000);
-    const movedMs = this.isStill ? 0 : Math.min(passedMs, leftMs);
-    if (!this.isStill && movedMs < passedMs && !this.#isOver) this.#stillMs = this.#atMs + movedMs;
-    this.#positionS += movedMs / 1000;
-    this.#movedMs += movedMs;
-    if (this.isStill) this.#stoodMs += passedMs - movedMs;
+    const leftMs = Math.max(0, (this.#bufferedS - this.#positionS) * 1000);
+    const playedMs = this.isStalled ? 0 : Math.min(passedMs, leftMs);
+    if (!this.isStalled && playedMs < passedMs && !this.#isOver) this.#stalledSinceMs = this.#atMs + playedMs;
+    this.#positionS += playedMs / 1000;
+    this.#playedMs += playedMs;
+    if (this.isStalled) this.#stalledMs += passedMs - playedMs;
     this.#atMs = nowMs;
   }
 }

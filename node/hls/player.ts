@@ -2,43 +2,43 @@
 // one for each alternate rendition, selects the quality (ABR), and tracks playback. It ends when the stream ends, after
 // a fatal error, or when the viewer leaves. It reports events to its sink and does not depend on HTTP or metrics.
 
-import type { Place } from '../http/types.ts';
-import { type Base, baseOf, shown } from './addresses.ts';
-import { Bandwidth } from './bandwidth.ts';
-import type { Channel, Loaded, RequestName } from './channel.ts';
-import { Doze } from './doze.ts';
-import type { Inspector } from './inspector.ts';
+import type { SplitUrl } from '../http/types.ts';
+import { type PlaylistBase, playlistBaseOf, redactedUrl } from './addresses.ts';
+import { BandwidthEstimator } from './bandwidth.ts';
+import type { HlsLoader, HlsRequestName, LoadResult } from './channel.ts';
+import { InterruptibleSleep } from './doze.ts';
+import type { SegmentVerifier } from './inspector.ts';
 import { Playback, type PlaybackSink } from './playback.ts';
-import type { Alternate, MediaPlaylist, Variant } from './playlist-types.ts';
-import { chooseQuality, isTooSlow, type QualityFacts, type QualityRule } from './quality.ts';
-import { alternate, Renditions, soundUri } from './renditions.ts';
-import { LAG_TARGETS, type Piece, type Timeline, type Update } from './timeline.ts';
-import { Track, type TrackOwner, type TrackTerms } from './track.ts';
+import type { AlternateRendition, MediaPlaylist, VariantStream } from './playlist-types.ts';
+import { type AbrInput, type AbrRule, chooseQuality, isTooSlow } from './quality.ts';
+import { audioUri, findAlternate, Renditions } from './renditions.ts';
+import { type HlsFragment, LAG_TARGETS, type PlaylistUpdate, type RenditionTimeline } from './timeline.ts';
+import { HlsTrack, type TrackConfig, type TrackOwner } from './track.ts';
 
 export type PlayerEnd = 'over' | 'failed' | 'left';
 
 export interface PlayerSink extends PlaybackSink {
   /** `bps` is the rendition's bit rate. The second argument is the download time divided by the duration, or null for a preload hint. */
-  readonly pieceLoaded: (bps: number, share: number | null) => void;
+  readonly fragmentLoaded: (bps: number, fraction: number | null) => void;
   /** Verifies the loaded media, or null if this viewer does not verify. */
-  readonly inspector: Pick<Inspector, 'section' | 'piece'> | null;
+  readonly verifier: Pick<SegmentVerifier, 'readInitSegment' | 'verifyFragment'> | null;
   readonly switched: (isUp: boolean) => void;
   /** A reload had no new segments although some were due. */
   readonly stale: () => void;
   /** The next segment had left the live playlist, so the player jumped ahead. */
-  readonly fellOut: () => void;
-  readonly complain: (cause: string, example: string) => void;
+  readonly fellBehindWindow: () => void;
+  readonly onError: (cause: string, example: string) => void;
 }
 
-export interface PlayerTerms extends TrackTerms {
-  readonly quality: QualityRule;
+export interface PlayerConfig extends TrackConfig {
+  readonly quality: AbrRule;
   /** Maximum forward buffer, or null for the browser default. */
   readonly bufferS: number | null;
   /** Language or name of the audio rendition, or null for the stream's default. */
   readonly audio: string | null;
   /** Language or name of the subtitle rendition, or null for none. */
   readonly subtitles: string | null;
-  readonly openChannel: () => Channel;
+  readonly openChannel: () => HlsLoader;
 }
 
 /** Browsers buffer 30 seconds or 60 MB, whichever is longer, up to ten minutes (hls.js 1.7). */
@@ -56,49 +56,49 @@ interface Readiness {
   readonly isAll: boolean;
 }
 
-export class Player {
-  readonly #terms: PlayerTerms;
+export class HlsPlayer {
+  readonly #config: PlayerConfig;
   readonly #sink: PlayerSink;
   readonly #playback: Playback;
-  readonly #media: Channel;
-  readonly #retrying: Doze;
-  readonly #main: Track;
-  readonly #others: Track[] = [];
+  readonly #media: HlsLoader;
+  readonly #retryTimer: InterruptibleSleep;
+  readonly #main: HlsTrack;
+  readonly #alternates: HlsTrack[] = [];
   /** Buffer state of the tracks that playback requires. Null while a track has nothing buffered. */
-  readonly #ready = new Map<Track, Readiness | null>();
-  #base: Base;
+  readonly #ready = new Map<HlsTrack, Readiness | null>();
+  #base: PlaylistBase;
   #renditions = new Renditions([]);
   /** Start offset from the multivariant playlist (EXT-X-START). */
   #startS: number | null = null;
   /** A stale playlist is reported once, until it advances again. */
-  #isStanding = false;
-  #bandwidth = new Bandwidth(ASSUMED_BPS_MAX);
+  #isPlaylistStale = false;
+  #bandwidth = new BandwidthEstimator(ASSUMED_BPS_MAX);
   #last: number | null = null;
   #end: PlayerEnd | null = null;
-  #hasLearnt: () => void = () => {};
+  #onPlaylistLoaded: () => void = () => {};
 
-  constructor(terms: PlayerTerms, place: Place, sink: PlayerSink) {
-    this.#terms = terms;
-    this.#base = baseOf(place, [], null);
+  constructor(config: PlayerConfig, place: SplitUrl, sink: PlayerSink) {
+    this.#config = config;
+    this.#base = playlistBaseOf(place, [], null);
     this.#sink = sink;
     this.#playback = new Playback(sink);
-    this.#media = terms.openChannel();
-    this.#retrying = new Doze(terms.clock);
-    this.#main = new Track(terms, this.#pictures(), terms.openChannel(), this.#media);
+    this.#media = config.openChannel();
+    this.#retryTimer = new InterruptibleSleep(config.clock);
+    this.#main = new HlsTrack(config, this.#videoCallbacks(), config.openChannel(), this.#media);
     this.#ready.set(this.#main, null);
   }
 
   async run(dueMs: number): Promise<PlayerEnd> {
-    const isThere = await this.#begin(dueMs);
-    if (!isThere) return this.#end ?? 'failed';
-    const learnt = new Promise<void>((resolve) => {
-      this.#hasLearnt = resolve;
+    const isLoaded = await this.#begin(dueMs);
+    if (!isLoaded) return this.#end ?? 'failed';
+    const playlistLoaded = new Promise<void>((resolve) => {
+      this.#onPlaylistLoaded = resolve;
     });
     const main = this.#main.run();
-    if (this.#main.timeline === null) await learnt;
-    await Promise.all([main, ...this.#others.map((track) => track.run())]);
+    if (this.#main.timeline === null) await playlistLoaded;
+    await Promise.all([main, ...this.#alternates.map((track) => track.run())]);
     // After a failure the stall continues: see stalledSinceMs().
-    if (this.#end !== 'failed') this.#playback.end(this.#terms.clock.nowMs());
+    if (this.#end !== 'failed') this.#playback.end(this.#config.clock.nowMs());
     return this.#end ?? 'left';
   }
 
@@ -107,12 +107,12 @@ export class Player {
   }
 
   /** Seeks to a position in the playable range, from 0 to 1. */
-  seek(share: number): void {
+  seek(fraction: number): void {
     const { timeline } = this.#main;
     if (timeline === null || !this.#playback.hasBegun) return;
-    const nowMs = this.#terms.clock.nowMs();
-    const endS = timeline.isOver ? timeline.edgeS : timeline.syncS(nowMs, this.#terms.isLowLatency);
-    this.#goTo(timeline.beginS + share * Math.max(0, endS - timeline.beginS), nowMs);
+    const nowMs = this.#config.clock.nowMs();
+    const endS = timeline.isOver ? timeline.edgeS : timeline.syncS(nowMs, this.#config.isLowLatency);
+    this.#goTo(timeline.beginS + fraction * Math.max(0, endS - timeline.beginS), nowMs);
   }
 
   /** Returns the distance from the live edge, or null if the stream is not live or playback has not started. */
@@ -122,12 +122,12 @@ export class Player {
     return Math.max(0, 1000 * (timeline.liveS(nowMs) - this.#playback.positionS(nowMs)));
   }
 
-  stillSinceMs(nowMs: number): number {
-    return this.#playback.stillSinceMs(nowMs);
+  stalledSinceMs(nowMs: number): number {
+    return this.#playback.stalledSinceMs(nowMs);
   }
 
-  get isRecording(): boolean {
-    return this.#main.timeline?.isRecording === true;
+  get isVod(): boolean {
+    return this.#main.timeline?.isVod === true;
   }
 
   takeTimes(nowMs: number): ReturnType<Playback['takeTimes']> {
@@ -137,105 +137,105 @@ export class Player {
   #stop(end: PlayerEnd): void {
     if (this.#end !== null) return;
     this.#end = end;
-    this.#hasLearnt();
-    this.#retrying.wake();
-    this.#media.giveUp();
-    for (const track of [this.#main, ...this.#others]) track.stop();
+    this.#onPlaylistLoaded();
+    this.#retryTimer.wake();
+    this.#media.abort();
+    for (const track of [this.#main, ...this.#alternates]) track.stop();
   }
 
   /** Loads the stream's first playlist, with one retry. */
   async #begin(dueMs: number): Promise<boolean> {
-    const { clock, timeoutMs, read } = this.#terms;
+    const { clock, timeoutMs, read } = this.#config;
     for (const tryMs of [dueMs, null]) {
-      const wish = { name: 'playlist', place: this.#base.place, range: null, isRead: true, timeoutMs } as const;
-      const loaded = await this.#media.get({ ...wish, dueMs: tryMs ?? clock.nowMs() });
+      const request = { name: 'playlist', url: this.#base.url, range: null, keepsBody: true, timeoutMs } as const;
+      const loaded = await this.#media.get({ ...request, dueMs: tryMs ?? clock.nowMs() });
       if (this.#end !== null) return false;
       if (loaded.ended === 'ok') {
         const playlist = read(loaded.text());
         if (typeof playlist === 'string') {
-          this.#sink.complain('playlist-malformed', `${shown(loaded.place)}: ${playlist}`);
+          this.#sink.onError('playlist-malformed', `${redactedUrl(loaded.url)}: ${playlist}`);
           return false;
         }
-        this.#base = baseOf(loaded.place, playlist.variables, null);
+        this.#base = playlistBaseOf(loaded.url, playlist.variables, null);
         this.#startS = playlist.startS;
         if (playlist.kind === 'main') this.#choose(playlist.variants, playlist.firstIndex);
-        else this.#playOne(playlist, loaded);
+        else this.#playMediaPlaylist(playlist, loaded);
         return true;
       }
-      if (tryMs !== null) await this.#retrying.until(clock.nowMs() + RETRY_MS);
+      if (tryMs !== null) await this.#retryTimer.until(clock.nowMs() + RETRY_MS);
       if (this.#end !== null) return false;
     }
     return false;
   }
 
-  #playOne(playlist: MediaPlaylist, loaded: Loaded): void {
-    const { origin, path } = loaded.place;
-    this.#choose([{ uri: origin + path, isSpare: false, bps: 0, averageBps: 0, name: '', audio: [], subtitles: [] }], 0);
+  #playMediaPlaylist(playlist: MediaPlaylist, loaded: LoadResult): void {
+    const { origin, path } = loaded.url;
+    this.#choose([{ uri: origin + path, isRedundant: false, bps: 0, averageBps: 0, name: '', audio: [], subtitles: [] }], 0);
     this.#main.begin(0, { playlist, loaded });
   }
 
-  #choose(variants: readonly Variant[], first: number): void {
-    const { quality, audio, subtitles } = this.#terms;
+  #choose(variants: readonly VariantStream[], first: number): void {
+    const { quality, audio, subtitles } = this.#config;
     this.#renditions = new Renditions(variants);
-    this.#bandwidth = new Bandwidth(Math.min(ASSUMED_BPS_MAX, variants[first]?.bps ?? ASSUMED_BPS_MAX));
+    this.#bandwidth = new BandwidthEstimator(Math.min(ASSUMED_BPS_MAX, variants[first]?.bps ?? ASSUMED_BPS_MAX));
     const isFixed = quality === 'highest' || quality === 'lowest';
-    const index = isFixed ? chooseQuality(quality, this.#facts(0)) : first;
+    const index = isFixed ? chooseQuality(quality, this.#abrInput(0)) : first;
     this.#main.begin(index, null);
-    const variant = variants[index] as Variant;
+    const variant = variants[index] as VariantStream;
     this.#expect('audio', audio, variant.audio);
     this.#expect('subtitles', subtitles, variant.subtitles);
-    this.#add(variant, (each) => soundUri(each, audio), 'audio segment');
-    this.#add(variant, (each) => alternate(each.subtitles, subtitles)?.uri ?? null, 'subtitles');
+    this.#add(variant, (each) => audioUri(each, audio), 'audio segment');
+    this.#add(variant, (each) => findAlternate(each.subtitles, subtitles)?.uri ?? null, 'subtitles');
   }
 
-  #expect(option: string, wanted: string | null, tracks: readonly Alternate[]): void {
-    if (wanted === null || alternate(tracks, wanted) !== undefined) return;
+  #expect(option: string, wanted: string | null, tracks: readonly AlternateRendition[]): void {
+    if (wanted === null || findAlternate(tracks, wanted) !== undefined) return;
     const known = tracks.map(({ language, name }) => language || name).join(', ');
-    this.#sink.complain('track-unknown', `${option}: ${wanted} was requested, but the stream offers ${known || 'no alternatives'}`);
+    this.#sink.onError('track-unknown', `${option}: ${wanted} was requested, but the stream offers ${known || 'no alternatives'}`);
   }
 
-  #add(first: Variant, uriWith: (variant: Variant) => string | null, pieceName: RequestName): void {
+  #add(first: VariantStream, uriWith: (variant: VariantStream) => string | null, requestName: HlsRequestName): void {
     const uri = uriWith(first);
     if (uri === null) return;
-    const { openChannel } = this.#terms;
-    const isNeeded = pieceName !== 'subtitles';
-    const owner = this.#besides((variant) => uriWith(variant) ?? uri, pieceName, isNeeded);
-    const track = new Track(this.#terms, owner, openChannel(), openChannel());
+    const { openChannel } = this.#config;
+    const isNeeded = requestName !== 'subtitles';
+    const owner = this.#alternateCallbacks((variant) => uriWith(variant) ?? uri, requestName, isNeeded);
+    const track = new HlsTrack(this.#config, owner, openChannel(), openChannel());
     track.begin(
       this.#renditions.variants.findIndex((variant) => (uriWith(variant) ?? uri) === uri),
       null,
     );
-    this.#others.push(track);
+    this.#alternates.push(track);
     if (isNeeded) this.#ready.set(track, null);
   }
 
   /** The callbacks that all tracks share. */
-  #common(pieceName: RequestName): Pick<TrackOwner, 'pieceName' | 'bufferS' | 'aheadS' | 'complain' | 'base'> {
+  #commonCallbacks(requestName: HlsRequestName): Pick<TrackOwner, 'requestName' | 'bufferS' | 'aheadS' | 'onError' | 'base'> {
     return {
-      pieceName,
-      bufferS: (index) => this.#bufferS(pieceName === 'segment' ? index : (this.#last ?? 0)),
-      aheadS: (untilS) => untilS - this.#playback.positionS(this.#terms.clock.nowMs()),
-      complain: this.#sink.complain,
+      requestName,
+      bufferS: (index) => this.#bufferS(requestName === 'segment' ? index : (this.#last ?? 0)),
+      aheadS: (untilS) => untilS - this.#playback.positionS(this.#config.clock.nowMs()),
+      onError: this.#sink.onError,
       base: () => this.#base,
     };
   }
 
-  #pictures(): TrackOwner {
+  #videoCallbacks(): TrackOwner {
     return {
-      ...this.#common('segment'),
+      ...this.#commonCallbacks('segment'),
       uriOf: (index) => this.#renditions.variants[index]?.uri ?? '',
-      beside: () => null,
-      beginS: (track, hasFallenOut) => this.#beginS(track, hasFallenOut),
-      choose: (_, pieceS) => chooseQuality(this.#terms.quality, this.#facts(pieceS)),
-      ready: (track, untilS, isAll) => this.#isReady(track, { untilS, isAll }),
-      skipped: (lengthS) => this.#playback.skip(lengthS, this.#terms.clock.nowMs()),
+      referenceTimeline: () => null,
+      beginS: (track, hasFallenBehind) => this.#beginS(track, hasFallenBehind),
+      choose: (_, fragmentS) => chooseQuality(this.#config.quality, this.#abrInput(fragmentS)),
+      ready: (track, untilS, isAll) => this.#onBuffered(track, { untilS, isAll }),
+      skipped: (lengthS) => this.#playback.skip(lengthS, this.#config.clock.nowMs()),
       updated: (update, timeline) => this.#updated(update, timeline),
-      described: (section) => this.#sink.inspector?.section(section.content()),
-      loaded: (piece, index, loaded) => this.#loaded(piece, index, loaded),
-      mayFall: (index) => this.#terms.quality === 'auto' && this.#below(index) !== undefined,
-      isTooSlow: (piece, index, forMs) => this.#isTooSlow(piece, index, forMs),
+      initSegmentLoaded: (section) => this.#sink.verifier?.readInitSegment(section.content()),
+      loaded: (fragment, index, loaded) => this.#loaded(fragment, index, loaded),
+      canSwitchDown: (index) => this.#config.quality === 'auto' && this.#below(index) !== undefined,
+      isTooSlow: (fragment, index, forMs) => this.#isTooSlow(fragment, index, forMs),
       discard: (index) => this.#renditions.maybeDiscard((variant) => variant === this.#renditions.variants[index]),
-      gaveUp: () => this.#stop('failed'),
+      onFatalError: () => this.#stop('failed'),
     };
   }
 
@@ -243,36 +243,36 @@ export class Player {
    * Callbacks for an alternate track, which follows the rendition group of the current variant. Its renditions are
    * identified by the index of the first variant that uses them.
    */
-  #besides(uriWith: (variant: Variant) => string, pieceName: RequestName, isNeeded: boolean): TrackOwner {
+  #alternateCallbacks(uriWith: (variant: VariantStream) => string, requestName: HlsRequestName, isNeeded: boolean): TrackOwner {
     const uris = this.#renditions.variants.map(uriWith);
-    const played = (pieceS: number): number => {
+    const played = (fragmentS: number): number => {
       const { index } = this.#main;
-      return typeof this.#renditions.rates[index] === 'number' ? index : chooseQuality(this.#terms.quality, this.#facts(pieceS));
+      return typeof this.#renditions.rates[index] === 'number' ? index : chooseQuality(this.#config.quality, this.#abrInput(fragmentS));
     };
     return {
-      ...this.#common(pieceName),
+      ...this.#commonCallbacks(requestName),
       uriOf: (index) => uris[index] ?? '',
-      beside: () => this.#main.timeline,
-      beginS: () => this.#playback.positionS(this.#terms.clock.nowMs()),
-      choose: (_, pieceS) => uris.indexOf(uris[played(pieceS)] ?? ''),
-      ready: (track, untilS, isAll) => (isNeeded ? this.#isReady(track, { untilS, isAll }) : undefined),
+      referenceTimeline: () => this.#main.timeline,
+      beginS: () => this.#playback.positionS(this.#config.clock.nowMs()),
+      choose: (_, fragmentS) => uris.indexOf(uris[played(fragmentS)] ?? ''),
+      ready: (track, untilS, isAll) => (isNeeded ? this.#onBuffered(track, { untilS, isAll }) : undefined),
       skipped: () => {},
       updated: () => {},
-      described: () => {},
+      initSegmentLoaded: () => {},
       loaded: () => {},
-      mayFall: () => false,
+      canSwitchDown: () => false,
       isTooSlow: () => false,
       discard: (index) => isNeeded && this.#renditions.maybeDiscard((variant) => uriWith(variant) === uris[index]),
-      gaveUp: (track) => (isNeeded ? this.#stop('failed') : track.stop()),
+      onFatalError: (track) => (isNeeded ? this.#stop('failed') : track.stop()),
     };
   }
 
-  #beginS(track: Track, hasFallenOut: boolean): number {
-    const nowMs = this.#terms.clock.nowMs();
-    const timeline = track.timeline as Timeline;
-    const startS = hasFallenOut ? null : (this.#startS ?? timeline.playlist.startS);
-    const positionS = startS === null ? timeline.syncS(nowMs, this.#terms.isLowLatency) : timeline.offsetS(startS);
-    if (hasFallenOut) this.#sink.fellOut();
+  #beginS(track: HlsTrack, hasFallenBehind: boolean): number {
+    const nowMs = this.#config.clock.nowMs();
+    const timeline = track.timeline as RenditionTimeline;
+    const startS = hasFallenBehind ? null : (this.#startS ?? timeline.playlist.startS);
+    const positionS = startS === null ? timeline.syncS(nowMs, this.#config.isLowLatency) : timeline.offsetS(startS);
+    if (hasFallenBehind) this.#sink.fellBehindWindow();
     this.#goTo(positionS, nowMs);
     return positionS;
   }
@@ -280,10 +280,10 @@ export class Player {
   #goTo(positionS: number, nowMs: number): void {
     this.#playback.seek(positionS, nowMs);
     for (const track of this.#ready.keys()) this.#ready.set(track, null);
-    for (const track of [this.#main, ...this.#others]) if (track.timeline !== null) track.seek(positionS);
+    for (const track of [this.#main, ...this.#alternates]) if (track.timeline !== null) track.seek(positionS);
   }
 
-  #isReady(track: Track, readiness: Readiness): void {
+  #onBuffered(track: HlsTrack, readiness: Readiness): void {
     this.#ready.set(track, readiness);
     let untilS = Number.POSITIVE_INFINITY;
     let isAll = true;
@@ -292,83 +292,83 @@ export class Player {
       untilS = Math.min(untilS, each.untilS);
       isAll &&= each.isAll;
     }
-    const { clock } = this.#terms;
+    const { clock } = this.#config;
     const nowMs = clock.nowMs();
-    this.#playback.ready(untilS, isAll, nowMs);
-    if (isAll) clock.at(nowMs + 1000 * this.#playback.aheadS(nowMs) + 1, () => this.#endWhenSeen());
+    this.#playback.bufferUntil(untilS, isAll, nowMs);
+    if (isAll) clock.at(nowMs + 1000 * this.#playback.bufferedAheadS(nowMs) + 1, () => this.#endIfPlayedOut());
   }
 
-  #endWhenSeen(): void {
-    if (this.#playback.isAtEnd(this.#terms.clock.nowMs())) this.#stop('over');
+  #endIfPlayedOut(): void {
+    if (this.#playback.isAtEnd(this.#config.clock.nowMs())) this.#stop('over');
     if (this.#playback.hasBegun || this.#end !== null) return;
-    this.#sink.complain('playlist-malformed', `${shown(this.#base.place)}: the stream ends before playback can start`);
+    this.#sink.onError('playlist-malformed', `${redactedUrl(this.#base.url)}: the stream ends before playback can start`);
     this.#stop('failed');
   }
 
-  #updated(update: Update, { advancedMs, playlist, isOver }: Timeline): void {
-    this.#hasLearnt();
-    const agoMs = this.#terms.clock.nowMs() - advancedMs;
+  #updated(update: PlaylistUpdate, { advancedMs, playlist, isOver }: RenditionTimeline): void {
+    this.#onPlaylistLoaded();
+    const agoMs = this.#config.clock.nowMs() - advancedMs;
     if (update === 'stale' && !isOver && agoMs > 1000 * STALE_TARGETS * playlist.targetS) this.#sink.stale();
-    const complain = (cause: string, what: string): void => this.#sink.complain(cause, `${shown(this.#base.place)}: ${what}`);
-    const isStanding = agoMs > 1000 * LAG_TARGETS * playlist.targetS;
-    if (isStanding && !this.#isStanding) {
-      complain(
+    const reportError = (cause: string, what: string): void => this.#sink.onError(cause, `${redactedUrl(this.#base.url)}: ${what}`);
+    const isStale = agoMs > 1000 * LAG_TARGETS * playlist.targetS;
+    if (isStale && !this.#isPlaylistStale) {
+      reportError(
         'playlist-stale',
         `no new segment for ${Math.round(agoMs / 1000)} s: the encoder has stopped, or a cache is serving an old playlist`,
       );
     }
-    this.#isStanding = isStanding;
+    this.#isPlaylistStale = isStale;
     if (update === 'reset')
-      complain('playlist-reset', `the media sequence number went back to ${playlist.first}, as after an encoder restart`);
+      reportError('playlist-reset', `the media sequence number went back to ${playlist.first}, as after an encoder restart`);
   }
 
   #bufferS(index: number): number {
     const bps = this.#renditions.variants[index]?.bps ?? 0;
-    return this.#terms.bufferS ?? Math.min(BUFFER_S_MAX, bps === 0 ? BUFFER_S : Math.max(BUFFER_S, BUFFER_BITS / bps));
+    return this.#config.bufferS ?? Math.min(BUFFER_S_MAX, bps === 0 ? BUFFER_S : Math.max(BUFFER_S, BUFFER_BITS / bps));
   }
 
-  #facts(pieceS: number): QualityFacts {
+  #abrInput(fragmentS: number): AbrInput {
     const { timeline } = this.#main;
-    const { clock, isLowLatency } = this.#terms;
+    const { clock, isLowLatency } = this.#config;
     const isLive = timeline?.isOver === false;
     const last = this.#last;
-    const aheadS = this.#playback.hasBegun ? this.#playback.aheadS(clock.nowMs()) : 0;
+    const aheadS = this.#playback.hasBegun ? this.#playback.bufferedAheadS(clock.nowMs()) : 0;
     return {
       // With two fragments buffered, a bit rate peak cannot cause a stall, so the average rates apply.
-      rates: aheadS >= 2 * pieceS ? this.#renditions.averageRates : this.#renditions.rates,
+      rates: aheadS >= 2 * fragmentS ? this.#renditions.averageRates : this.#renditions.rates,
       last,
       bandwidth: this.#bandwidth,
       aheadS,
       aheadSMax: isLive ? timeline.holdBackS(isLowLatency) : this.#bufferS(last ?? 0),
-      pieceS,
+      fragmentS,
       isLive,
     };
   }
 
-  #loaded(piece: Piece, index: number, loaded: Loaded): void {
-    const { durationS, isHeld } = piece;
+  #loaded(fragment: HlsFragment, index: number, loaded: LoadResult): void {
+    const { durationS, isPreloadHint } = fragment;
     const { bytes, firstByteMs, totalMs } = loaded;
     // The wait for a preload hint to become available is not a measure of bandwidth.
-    if (isHeld) this.#bandwidth.add(bytes, 0, totalMs - firstByteMs);
+    if (isPreloadHint) this.#bandwidth.add(bytes, 0, totalMs - firstByteMs);
     else this.#bandwidth.add(bytes, firstByteMs, totalMs);
     const { variants } = this.#renditions;
     // A change to a redundant variant with the same bit rate is not a quality switch.
     if (this.#last !== null && variants[this.#last]?.bps !== variants[index]?.bps) this.#sink.switched(index > this.#last);
     this.#last = index;
-    this.#sink.pieceLoaded(variants[index]?.bps ?? 0, isHeld ? null : totalMs / (1000 * durationS));
-    this.#sink.inspector?.piece(piece, loaded.content());
+    this.#sink.fragmentLoaded(variants[index]?.bps ?? 0, isPreloadHint ? null : totalMs / (1000 * durationS));
+    this.#sink.verifier?.verifyFragment(fragment, loaded.content());
   }
 
   #below(index: number): number | undefined {
     return this.#renditions.rates.slice(0, index).findLast((rate) => rate !== null) ?? undefined;
   }
 
-  #isTooSlow({ durationS }: Piece, index: number, forMs: number): boolean {
+  #isTooSlow({ durationS }: HlsFragment, index: number, forMs: number): boolean {
     const lowerBps = this.#below(index);
     if (lowerBps === undefined || !this.#playback.hasBegun) return false;
     const { bytes, firstByteMs } = this.#media.progress();
     const load = { bytes, firstByteMs, forMs, bps: this.#renditions.variants[index]?.bps ?? 0, lowerBps };
-    if (!isTooSlow(load, this.#facts(durationS))) return false;
+    if (!isTooSlow(load, this.#abrInput(durationS))) return false;
     this.#bandwidth.add(bytes, firstByteMs, forMs);
     // Reset the estimate so that earlier fast downloads do not select the same rendition again.
     if (this.#bandwidth.bps > lowerBps) this.#bandwidth.restart(lowerBps);

@@ -7,12 +7,12 @@ export interface ByteRange {
 }
 
 /** A downloadable resource: a segment, a part, an initialization section or a key. */
-export interface Resource {
+export interface HlsResource {
   readonly uri: string;
   readonly range: ByteRange | null;
 }
 
-export interface Part extends Resource {
+export interface PartialSegment extends HlsResource {
   readonly durationS: number;
   /** Playback can start at this part. */
   readonly isIndependent: boolean;
@@ -20,24 +20,24 @@ export interface Part extends Resource {
 }
 
 /** The source of a `{$name}` variable (EXT-X-DEFINE): a literal value, the playlist's query string, or the multivariant playlist. */
-export type Variable =
+export type PlaylistVariable =
   | { readonly name: string; readonly from: 'value'; readonly value: string }
   | { readonly name: string; readonly from: 'query' | 'main' };
 
-export interface Segment extends Resource {
+export interface MediaSegment extends HlsResource {
   /** Media sequence number. */
   readonly number: number;
   readonly durationS: number;
-  readonly map: Resource | null;
+  readonly map: HlsResource | null;
   /** Null if the segment is not encrypted or its key URI is not HTTP(S). */
   readonly keyUri: string | null;
   readonly isEncrypted: boolean;
   /** EXT-X-DISCONTINUITY: timestamps restart with this segment. */
-  readonly isBreak: boolean;
+  readonly isDiscontinuity: boolean;
   /** EXT-X-GAP: there is no media at the URI. */
   readonly isGap: boolean;
   /** The partial segments. A playlist lists them only for the most recent segments. */
-  readonly parts: readonly Part[];
+  readonly parts: readonly PartialSegment[];
 }
 
 export interface MediaPlaylist {
@@ -45,7 +45,7 @@ export interface MediaPlaylist {
   readonly targetS: number;
   /** True if more segments will be added. */
   readonly isLive: boolean;
-  readonly segments: readonly Segment[];
+  readonly segments: readonly MediaSegment[];
   /** End time of each segment, relative to the start of the first. */
   readonly endsS: readonly number[];
   /** Media sequence number of the first segment, even if there is none. */
@@ -53,11 +53,11 @@ export interface MediaPlaylist {
   /** Number of leading segments that a delta update omitted. */
   readonly skipped: number;
   /** The segment in production, with the parts that are already available. It has no URI or duration yet. */
-  readonly open: Segment;
+  readonly open: MediaSegment;
   /** Program date-time of the end of the last segment, or null if the playlist has none. */
   readonly endDateMs: number | null;
   /** Preload hint: the next part, which may be requested before it exists. */
-  readonly hint: Resource | null;
+  readonly hint: HlsResource | null;
   /** Part target duration, or 0 if there are no parts. */
   readonly partTargetS: number;
   readonly canBlock: boolean;
@@ -68,22 +68,22 @@ export interface MediaPlaylist {
   readonly partHoldBackS: number;
   /** EXT-X-START offset from the beginning, or from the end if negative. Null if not specified. */
   readonly startS: number | null;
-  readonly variables: readonly Variable[];
+  readonly variables: readonly PlaylistVariable[];
 }
 
-export interface Variant {
+export interface VariantStream {
   readonly uri: string;
   /** True for a redundant stream: the same content as the previous variant at another URI, used for failover. */
-  readonly isSpare: boolean;
+  readonly isRedundant: boolean;
   readonly bps: number;
   readonly averageBps: number;
   /** Display name: the resolution, such as 1280x720, or the bit rate. */
   readonly name: string;
-  readonly audio: readonly Alternate[];
-  readonly subtitles: readonly Alternate[];
+  readonly audio: readonly AlternateRendition[];
+  readonly subtitles: readonly AlternateRendition[];
 }
 
-export interface Alternate {
+export interface AlternateRendition {
   /** Null if the media is muxed into the variants. */
   readonly uri: string | null;
   readonly name: string;
@@ -91,15 +91,15 @@ export interface Alternate {
   readonly isDefault: boolean;
 }
 
-export interface MainPlaylist {
+export interface MultivariantPlaylist {
   readonly kind: 'main';
   /** Sorted by bit rate, lowest first. */
-  readonly variants: readonly Variant[];
+  readonly variants: readonly VariantStream[];
   /** Index of the variant listed first, with which players start. */
   readonly firstIndex: number;
   /** EXT-X-START offset. It takes precedence over that of a media playlist. */
   readonly startS: number | null;
-  readonly variables: readonly Variable[];
+  readonly variables: readonly PlaylistVariable[];
 }
 
-export type Playlist = MainPlaylist | MediaPlaylist;
+export type Playlist = MultivariantPlaylist | MediaPlaylist;

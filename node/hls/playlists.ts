@@ -3,11 +3,11 @@
 // exhaust memory.
 
 import type { Playlist } from './playlist-types.ts';
-import { readPlaylist } from './read-playlist.ts';
+import { parsePlaylist } from './read-playlist.ts';
 
-const CHARACTERS_KEPT = 8 * 1024 * 1024;
+const CACHE_CHARACTERS_MAX = 8 * 1024 * 1024;
 
-export class Playlists {
+export class PlaylistCache {
   readonly #known = new Map<string, Playlist | string>();
   #characters = 0;
 
@@ -15,11 +15,11 @@ export class Playlists {
   read(text: string): Playlist | string {
     const known = this.#known.get(text);
     if (known !== undefined) return known;
-    const playlist = readPlaylist(text);
+    const playlist = parsePlaylist(text);
     this.#known.set(text, playlist);
     this.#characters += text.length;
     for (const oldest of this.#known.keys()) {
-      if (this.#characters <= CHARACTERS_KEPT) break;
+      if (this.#characters <= CACHE_CHARACTERS_MAX) break;
       this.#known.delete(oldest);
       this.#characters -= oldest.length;
     }

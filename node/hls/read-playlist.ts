@@ -3,18 +3,18 @@
 
 import { parse, setOptions, type types } from 'hls-parser';
 import { excerpt } from '../http/excerpt.ts';
-import { asWritten, OPEN_URI, plainPlaylist } from './plain-playlist.ts';
+import { OPEN_URI, restoreAttribute, sanitizePlaylist } from './plain-playlist.ts';
 import type {
-  Alternate,
+  AlternateRendition,
   ByteRange,
-  MainPlaylist,
+  HlsResource,
   MediaPlaylist,
-  Part,
+  MediaSegment,
+  MultivariantPlaylist,
+  PartialSegment,
   Playlist,
-  Resource,
-  Segment,
-  Variable,
-  Variant,
+  PlaylistVariable,
+  VariantStream,
 } from './playlist-types.ts';
 
 /** Enough for a day of two-second segments. Parsing more would block the other viewers of the process. */
@@ -26,7 +26,7 @@ const EXAMPLE_CHARACTERS = 60;
 // Otherwise the library logs warnings to the console about defects that players tolerate.
 setOptions({ strictMode: false, silent: true });
 
-export function readPlaylist(text: string): Playlist | string {
+export function parsePlaylist(text: string): Playlist | string {
   if (text.length > CHARACTERS_MAX) return `a playlist larger than ${CHARACTERS_MAX >> 20} MiB`;
   const source = text.charCodeAt(0) === 0xfeff ? text.slice(1) : text;
   if (!source.trimStart().startsWith('#EXTM3U')) {
@@ -36,20 +36,23 @@ export function readPlaylist(text: string): Playlist | string {
       : `not a playlist: ${JSON.stringify(excerpt(source, []).slice(0, EXAMPLE_CHARACTERS))}`;
   }
   try {
-    const { text: plain, variables } = plainPlaylist(source);
+    const { text: plain, variables } = sanitizePlaylist(source);
     const parsed = parse(plain);
     return parsed.isMasterPlaylist
-      ? readMain(parsed as types.MasterPlaylist, variables)
+      ? readMultivariant(parsed as types.MasterPlaylist, variables)
       : readMedia(parsed as types.MediaPlaylist, variables);
   } catch (error) {
     return `a malformed playlist: ${(error as Error).message}`;
   }
 }
 
-function readMain({ variants: written, start }: types.MasterPlaylist, variables: readonly Variable[]): MainPlaylist | string {
+function readMultivariant(
+  { variants: written, start }: types.MasterPlaylist,
+  variables: readonly PlaylistVariable[],
+): MultivariantPlaylist | string {
   const all = written.filter(({ uri }) => typeof uri === 'string' && uri !== '');
-  const withPictures = all.filter(hasPictures);
-  const played = withPictures.length > 0 ? withPictures : all;
+  const withVideo = all.filter(hasVideo);
+  const played = withVideo.length > 0 ? withVideo : all;
   const [first] = played;
   if (first === undefined) return 'a playlist without any rendition';
   const seen = new Set<string>();
@@ -67,7 +70,7 @@ function readMain({ variants: written, start }: types.MasterPlaylist, variables:
 }
 
 /** Audio-only variants are meant for background playback when the stream also has video variants. */
-const hasPictures = ({ codecs, resolution }: types.Variant): boolean =>
+const hasVideo = ({ codecs, resolution }: types.Variant): boolean =>
   resolution !== undefined || codecs === undefined || /avc|hvc|hev|av01|vp0?[89]|dvh/i.test(codecs);
 
 const codecOf = ({ codecs = '' }: types.Variant): string | undefined => /avc|hvc|av01|vp0?[89]|dvh/.exec(codecs.replace('hev', 'hvc'))?.[0];
@@ -79,13 +82,13 @@ function isSameFamily(one: types.Variant, other: types.Variant): boolean {
   return isSameCodec && (one.videoRange ?? 'SDR') === (other.videoRange ?? 'SDR');
 }
 
-function variantOf({ uri, bandwidth, averageBandwidth, resolution, audio, subtitles }: types.Variant, seen: Set<string>): Variant {
+function variantOf({ uri, bandwidth, averageBandwidth, resolution, audio, subtitles }: types.Variant, seen: Set<string>): VariantStream {
   const quality = `${bandwidth}/${resolution?.width}x${resolution?.height}`;
-  const isSpare = seen.has(quality);
+  const isRedundant = seen.has(quality);
   seen.add(quality);
   return {
     uri,
-    isSpare,
+    isRedundant,
     bps: Number(bandwidth) || 0,
     averageBps: Number(averageBandwidth) || Number(bandwidth) || 0,
     name: resolution === undefined ? `${Math.round(bandwidth / 1000)} kbit/s` : `${resolution.width}x${resolution.height}`,
@@ -94,16 +97,16 @@ function variantOf({ uri, bandwidth, averageBandwidth, resolution, audio, subtit
   };
 }
 
-const alternateOf = ({ uri, name, language, isDefault }: types.Rendition): Alternate => ({
-  uri: uri === undefined ? null : asWritten(uri),
-  name: asWritten(name ?? ''),
+const alternateOf = ({ uri, name, language, isDefault }: types.Rendition): AlternateRendition => ({
+  uri: uri === undefined ? null : restoreAttribute(uri),
+  name: restoreAttribute(name ?? ''),
   language: language ?? '',
   isDefault: isDefault === true,
 });
 
-function readMedia(parsed: types.MediaPlaylist, variables: readonly Variable[]): MediaPlaylist | string {
+function readMedia(parsed: types.MediaPlaylist, variables: readonly PlaylistVariable[]): MediaPlaylist | string {
   const { targetDuration, segments: written, skip = 0, lowLatencyCompatibility: control, start } = parsed;
-  const segments: Segment[] = [];
+  const segments: MediaSegment[] = [];
   const endsS: number[] = [];
   let endS = 0;
   let beginDateMs = Number.NaN;
@@ -141,22 +144,22 @@ function readMedia(parsed: types.MediaPlaylist, variables: readonly Variable[]):
   };
 }
 
-const segmentOf = (segment: types.Segment): Segment => ({
+const segmentOf = (segment: types.Segment): MediaSegment => ({
   ...resourceOf(segment),
   number: segment.mediaSequenceNumber,
   durationS: segment.duration,
   map: segment.map?.uri === undefined ? null : resourceOf(segment.map),
   keyUri: keyUriOf(segment.key),
   isEncrypted: (segment.key?.method ?? 'NONE') !== 'NONE',
-  isBreak: segment.discontinuity === true,
+  isDiscontinuity: segment.discontinuity === true,
   isGap: segment.gap === true,
   parts: segment.parts.length === 0 ? NO_PARTS : partsOf(segment),
 });
 
-const NO_PARTS: readonly Part[] = [];
+const NO_PARTS: readonly PartialSegment[] = [];
 
 /** A byte range without an offset starts where the previous one ended. */
-function partsOf({ parts }: types.Segment): Part[] {
+function partsOf({ parts }: types.Segment): PartialSegment[] {
   let end = 0;
   return parts
     .filter(({ hint }) => !hint)
@@ -164,7 +167,7 @@ function partsOf({ parts }: types.Segment): Part[] {
       const range = rangeOf(byterange !== undefined && byterange.offset < 0 ? { ...byterange, offset: end } : byterange);
       end = range === null ? 0 : range.offset + range.length;
       return {
-        uri: asWritten(uri),
+        uri: restoreAttribute(uri),
         range,
         durationS: duration > 0 ? duration : 0,
         isIndependent: independent === true,
@@ -177,15 +180,15 @@ function partsOf({ parts }: types.Segment): Part[] {
  * If the parts are byte ranges, a hint without a length means the rest of the segment. The player then waits for the
  * listed parts instead.
  */
-function hintOf({ parts }: types.Segment, before: Part | undefined): Resource | null {
+function hintOf({ parts }: types.Segment, before: PartialSegment | undefined): HlsResource | null {
   const written = parts.find(({ hint }) => hint);
   if (written === undefined) return null;
   const hint = resourceOf(written);
   return hint.range === null && before !== undefined && before.range !== null ? null : hint;
 }
 
-const resourceOf = ({ uri, byterange }: { readonly uri: string; readonly byterange?: types.Byterange | undefined }): Resource => ({
-  uri: asWritten(uri),
+const resourceOf = ({ uri, byterange }: { readonly uri: string; readonly byterange?: types.Byterange | undefined }): HlsResource => ({
+  uri: restoreAttribute(uri),
   range: rangeOf(byterange),
 });
 
@@ -193,4 +196,4 @@ const rangeOf = (range: types.Byterange | undefined): ByteRange | null =>
   range === undefined || !(range.length > 0) ? null : { offset: Math.max(0, range.offset), length: range.length };
 
 const keyUriOf = (key: types.Key | undefined | null): string | null =>
-  key?.uri === undefined || key.method === 'NONE' || /^(?!https?:)[a-z][\w+.-]*:/i.test(key.uri) ? null : asWritten(key.uri);
+  key?.uri === undefined || key.method === 'NONE' || /^(?!https?:)[a-z][\w+.-]*:/i.test(key.uri) ? null : restoreAttribute(key.uri);

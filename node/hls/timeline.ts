@@ -2,21 +2,21 @@
 // the live window slides. It computes the live edge, the fragment at a position, and the time of the next reload. There
 // is no I/O; the caller passes the time.
 
-import type { MediaPlaylist, Part, Resource, Segment } from './playlist-types.ts';
+import type { HlsResource, MediaPlaylist, MediaSegment, PartialSegment } from './playlist-types.ts';
 
 /** A unit of download: a whole segment or a partial segment. */
-export interface Piece extends Resource {
+export interface HlsFragment extends HlsResource {
   readonly segment: number;
   /** Null for a whole segment. */
   readonly part: number | null;
   /** True for a preload hint: the server holds the response until the part is available. */
-  readonly isHeld: boolean;
+  readonly isPreloadHint: boolean;
   readonly startS: number;
   readonly durationS: number;
-  readonly map: Resource | null;
+  readonly map: HlsResource | null;
   readonly keyUri: string | null;
   readonly isEncrypted: boolean;
-  readonly isBreak: boolean;
+  readonly isDiscontinuity: boolean;
   readonly isGap: boolean;
 }
 
@@ -24,7 +24,7 @@ export interface Piece extends Resource {
  * Result of a reload. `stale`: nothing new. `torn`: a delta update that omits segments that the player does not have.
  * `reset`: the media sequence restarted.
  */
-export type Update = 'new' | 'stale' | 'torn' | 'reset';
+export type PlaylistUpdate = 'new' | 'stale' | 'torn' | 'reset';
 
 /** Default distance from the live edge, in target durations. */
 const HOLD_BACK_TARGETS = 3;
@@ -34,27 +34,27 @@ export const LAG_TARGETS = 3;
 /** Renditions are not cut at exactly the same times. As in hls.js, a fragment is skipped if less than this remains of it. */
 const toleranceS = (durationS: number): number => Math.min(0.25, durationS / 4);
 
-export class Timeline {
+export class RenditionTimeline {
   playlist: MediaPlaylist;
   /** Time at which the playlist last advanced. */
   advancedMs: number;
   /** Start of the playlist's first segment. */
   #originS: number;
   /** True if the playlist was already complete when the viewer joined. */
-  readonly isRecording: boolean;
+  readonly isVod: boolean;
   /** End sequence number of the last reload, if it was older than the current playlist. */
   #olderEnd = Number.POSITIVE_INFINITY;
 
   /** `beside` is another rendition with which this timeline is aligned. */
-  constructor(playlist: MediaPlaylist, loadedMs: number, beside: Timeline | null) {
+  constructor(playlist: MediaPlaylist, loadedMs: number, beside: RenditionTimeline | null) {
     this.playlist = playlist;
     this.advancedMs = loadedMs;
-    this.isRecording = !playlist.isLive && (beside?.isRecording ?? true);
-    this.#originS = beside === null || this.isRecording ? 0 : beside.#whereBegins(playlist, loadedMs);
+    this.isVod = !playlist.isLive && (beside?.isVod ?? true);
+    this.#originS = beside === null || this.isVod ? 0 : beside.#alignOrigin(playlist, loadedMs);
   }
 
   /** Sequence numbers need not match across renditions (RFC 8216, 6.3.2). If the dates confirm them, they are the more precise source. */
-  #whereBegins(other: MediaPlaylist, loadedMs: number): number {
+  #alignOrigin(other: MediaPlaylist, loadedMs: number): number {
     const { targetS } = this.playlist;
     const [byNumberS, byDateS, byEndS] = [this.#byNumber(other), this.#byDate(other), this.#byEnd(other, loadedMs)];
     const lagS = LAG_TARGETS * targetS;
@@ -72,16 +72,18 @@ export class Timeline {
 
   #byDate(next: MediaPlaylist): number | null {
     const { endDateMs } = this.playlist;
-    return endDateMs === null || next.endDateMs === null ? null : this.#wholeS + (next.endDateMs - endDateMs) / 1000 - lengthOf(next);
+    return endDateMs === null || next.endDateMs === null
+      ? null
+      : this.#lastSegmentEndS + (next.endDateMs - endDateMs) / 1000 - lengthOf(next);
   }
 
   #byEnd(next: MediaPlaylist, loadedMs: number): number {
     return this.liveS(loadedMs) - lengthOf(next);
   }
 
-  update(next: MediaPlaylist, loadedMs: number): Update {
+  update(next: MediaPlaylist, loadedMs: number): PlaylistUpdate {
     const { playlist } = this;
-    const whole = next.skipped > 0 ? restored(playlist, next) : next;
+    const whole = next.skipped > 0 ? applyDelta(playlist, next) : next;
     if (whole === null) return 'torn';
     const lead = endOf(whole) - endOf(playlist) || whole.open.parts.length - playlist.open.parts.length;
     const isOlder = lead < 0 && whole.isLive;
@@ -107,13 +109,13 @@ export class Timeline {
   }
 
   /** End of the last complete segment. */
-  get #wholeS(): number {
+  get #lastSegmentEndS(): number {
     return this.#originS + (this.playlist.endsS.at(-1) ?? 0);
   }
 
   /** End of the available media, including parts. */
   get edgeS(): number {
-    return this.#wholeS + sumS(this.playlist.open.parts);
+    return this.#lastSegmentEndS + sumS(this.playlist.open.parts);
   }
 
   /** Returns the current live edge, extrapolated from the last update. */
@@ -142,38 +144,38 @@ export class Timeline {
   }
 
   /** Returns the fragment at this position, or null if it is not available yet. */
-  pieceAt(positionS: number, isLowLatency: boolean): Piece | null {
+  fragmentAt(positionS: number, isLowLatency: boolean): HlsFragment | null {
     const { segments, endsS } = this.playlist;
     const atS = positionS - this.#originS + EPSILON_S;
     if (atS < (endsS.at(-1) ?? 0)) {
       const index = firstBeyond(endsS, atS);
-      const segment = segments[index] as Segment;
+      const segment = segments[index] as MediaSegment;
       const startS = this.#originS + (endsS[index - 1] ?? 0);
-      const whole = { ...segment, segment: segment.number, part: null, isHeld: false, startS };
+      const whole = { ...segment, segment: segment.number, part: null, isPreloadHint: false, startS };
       // A player that has loaded the first parts of a segment continues with the remaining parts.
       const isWithin = isLowLatency && positionS > startS + EPSILON_S;
       const part = isWithin ? partAt(positionS, segment.parts, whole) : null;
       const endS = startS + segment.durationS;
-      return part ?? (endS - positionS < toleranceS(segment.durationS) ? this.pieceAt(endS, isLowLatency) : whole);
+      return part ?? (endS - positionS < toleranceS(segment.durationS) ? this.fragmentAt(endS, isLowLatency) : whole);
     }
     return isLowLatency ? this.#openPartAt(positionS) : null;
   }
 
-  #openPartAt(positionS: number): Piece | null {
+  #openPartAt(positionS: number): HlsFragment | null {
     const { open, hint, partTargetS } = this.playlist;
     const { parts } = open;
     if (parts.length === 0 && hint === null) return null;
-    const whole: Piece = { ...open, segment: endOf(this.playlist), part: null, isHeld: false, startS: this.#wholeS };
+    const whole: HlsFragment = { ...open, segment: endOf(this.playlist), part: null, isPreloadHint: false, startS: this.#lastSegmentEndS };
     const known = partAt(positionS, parts, whole);
     if (known !== null || hint === null || positionS >= this.edgeS + partTargetS / 2) return known;
-    return { ...whole, ...hint, isHeld: true, part: parts.length, startS: this.edgeS, durationS: partTargetS };
+    return { ...whole, ...hint, isPreloadHint: true, part: parts.length, startS: this.edgeS, durationS: partTargetS };
   }
 
   /**
    * Returns the end of a part according to the current playlist, because the duration of a preload hint was an
    * estimate. Returns null if it is not listed as a part.
    */
-  behindS({ segment, part }: Piece): number | null {
+  partEndS({ segment, part }: HlsFragment): number | null {
     const parts = this.#partsOf(segment);
     if (part === null || part >= parts.length) return null;
     const isLast = part === parts.length - 1 && segment < endOf(this.playlist);
@@ -182,14 +184,14 @@ export class Timeline {
 
   /** Returns the position from which to load in order to play this position, because only independent parts can start decoding. */
   entryS(positionS: number, isLowLatency: boolean): number {
-    const piece = this.pieceAt(positionS, isLowLatency);
-    if (piece === null || piece.part === null) return positionS;
-    const parts = this.#partsOf(piece.segment).slice(0, piece.part + 1);
+    const fragment = this.fragmentAt(positionS, isLowLatency);
+    if (fragment === null || fragment.part === null) return positionS;
+    const parts = this.#partsOf(fragment.segment).slice(0, fragment.part + 1);
     const entry = parts.findLastIndex(({ isIndependent }) => isIndependent);
-    return entry < 0 ? positionS : this.startOf(piece.segment) + sumS(parts.slice(0, entry));
+    return entry < 0 ? positionS : this.startOf(fragment.segment) + sumS(parts.slice(0, entry));
   }
 
-  #partsOf(number: number): readonly Part[] {
+  #partsOf(number: number): readonly PartialSegment[] {
     const { first, segments, open } = this.playlist;
     return (number === endOf(this.playlist) ? open : segments[number - first])?.parts ?? [];
   }
@@ -199,23 +201,23 @@ export class Timeline {
   }
 
   /** Returns the time of the next live playlist reload, given when the last one was requested (RFC 8216, 6.3.4). */
-  reloadMs(askedMs: number, update: Update): number {
+  reloadMs(requestedMs: number, update: PlaylistUpdate): number {
     const { targetS, endsS } = this.playlist;
     const lastS = (endsS.at(-1) ?? 0) - (endsS.at(-2) ?? 0);
     const waitS = update === 'new' ? (lastS > 0 ? Math.min(lastS, targetS) : targetS) : targetS / 2;
-    return askedMs + Math.max(RELOAD_MS_MIN, waitS * 1000);
+    return requestedMs + Math.max(RELOAD_MS_MIN, waitS * 1000);
   }
 
   /** Returns the delivery directives for blocking reload and delta updates, or '' if the server supports neither. */
-  directives(update: Update, isLowLatency: boolean): string {
+  directives(update: PlaylistUpdate, isLowLatency: boolean): string {
     const { canBlock, skipUntilS, open, partTargetS, first, segments } = this.playlist;
-    const wishes: string[] = [];
+    const parameters: string[] = [];
     if (canBlock && update !== 'stale') {
-      wishes.push(`_HLS_msn=${first + segments.length}`);
-      if (partTargetS > 0 && isLowLatency) wishes.push(`_HLS_part=${open.parts.length}`);
+      parameters.push(`_HLS_msn=${first + segments.length}`);
+      if (partTargetS > 0 && isLowLatency) parameters.push(`_HLS_part=${open.parts.length}`);
     }
-    if (skipUntilS > 0 && update !== 'torn') wishes.push('_HLS_skip=YES');
-    return wishes.join('&');
+    if (skipUntilS > 0 && update !== 'torn') parameters.push('_HLS_skip=YES');
+    return parameters.join('&');
   }
 }
 
@@ -228,10 +230,10 @@ const endOf = ({ first, segments }: MediaPlaylist): number => first + segments.l
 
 const lengthOf = ({ endsS }: MediaPlaylist): number => endsS.at(-1) ?? 0;
 
-const sumS = (parts: readonly Part[]): number => parts.reduce((sum, { durationS }) => sum + durationS, 0);
+const sumS = (parts: readonly PartialSegment[]): number => parts.reduce((sum, { durationS }) => sum + durationS, 0);
 
 /** `segment` is the parent of the parts. */
-function partAt(positionS: number, parts: readonly Part[], segment: Piece): Piece | null {
+function partAt(positionS: number, parts: readonly PartialSegment[], segment: HlsFragment): HlsFragment | null {
   let { startS } = segment;
   for (const [part, { uri, range, durationS, isGap }] of parts.entries()) {
     if (positionS < startS + durationS - toleranceS(durationS)) return { ...segment, uri, range, part, startS, durationS, isGap };
@@ -252,18 +254,18 @@ function firstBeyond(endsS: readonly number[], atS: number): number {
 }
 
 /** Caches the last merge of each delta update, because all viewers merge the same update into the same playlist. */
-const restoredFrom = new WeakMap<MediaPlaylist, { readonly known: MediaPlaylist; readonly whole: MediaPlaylist | null }>();
+const deltaCache = new WeakMap<MediaPlaylist, { readonly known: MediaPlaylist; readonly whole: MediaPlaylist | null }>();
 
 /** Merges a delta update with the segments that it omitted. Returns null if the known playlist lacks them. */
-function restored(known: MediaPlaylist, delta: MediaPlaylist): MediaPlaylist | null {
-  const last = restoredFrom.get(delta);
+function applyDelta(known: MediaPlaylist, delta: MediaPlaylist): MediaPlaylist | null {
+  const last = deltaCache.get(delta);
   if (last?.known === known) return last.whole;
-  const whole = joined(known, delta);
-  restoredFrom.set(delta, { known, whole });
+  const whole = mergeDelta(known, delta);
+  deltaCache.set(delta, { known, whole });
   return whole;
 }
 
-function joined(known: MediaPlaylist, delta: MediaPlaylist): MediaPlaylist | null {
+function mergeDelta(known: MediaPlaylist, delta: MediaPlaylist): MediaPlaylist | null {
   const from = delta.first - delta.skipped;
   const left = known.segments.filter(({ number }) => number >= from && number < delta.first);
   if (left.length !== delta.skipped) return null;

@@ -4,13 +4,13 @@
 
 import type { Clock } from '../base/clock.ts';
 import { exponentialBackoffMs } from '../base/retry.ts';
-import { type Base, baseOf, locate, shown, withoutQuery, withQuery } from './addresses.ts';
-import type { Channel, Loaded, RequestName } from './channel.ts';
-import { Doze } from './doze.ts';
-import type { MediaPlaylist, Playlist, Resource } from './playlist-types.ts';
-import { type Piece, Timeline, type Update } from './timeline.ts';
+import { type PlaylistBase, playlistBaseOf, redactedUrl, resolvePlaylistUri, withoutQuery, withQuery } from './addresses.ts';
+import type { HlsLoader, HlsRequestName, LoadResult } from './channel.ts';
+import { InterruptibleSleep } from './doze.ts';
+import type { HlsResource, MediaPlaylist, Playlist } from './playlist-types.ts';
+import { type HlsFragment, type PlaylistUpdate, RenditionTimeline } from './timeline.ts';
 
-export interface TrackTerms {
+export interface TrackConfig {
   readonly clock: Clock;
   readonly isLowLatency: boolean;
   readonly timeoutMs: number;
@@ -24,38 +24,38 @@ export interface TrackTerms {
 /** The callbacks through which a track queries and notifies its player. */
 export interface TrackOwner {
   /** The base of the multivariant playlist, and the URI that it lists for a rendition. */
-  readonly base: () => Base;
+  readonly base: () => PlaylistBase;
   readonly uriOf: (index: number) => string;
-  readonly pieceName: RequestName;
+  readonly requestName: HlsRequestName;
   /** Returns the timeline to align with, or null for the first track. */
-  readonly beside: () => Timeline | null;
+  readonly referenceTimeline: () => RenditionTimeline | null;
   /** Returns the start position, or the position at which to resume after falling behind the live window. */
-  readonly beginS: (track: Track, hasFallenOut: boolean) => number;
-  readonly choose: (track: Track, pieceS: number) => number;
+  readonly beginS: (track: HlsTrack, hasFallenBehind: boolean) => number;
+  readonly choose: (track: HlsTrack, fragmentS: number) => number;
   /** Returns the target forward buffer. */
   readonly bufferS: (index: number) => number;
   readonly aheadS: (untilS: number) => number;
-  readonly ready: (track: Track, untilS: number, isAll: boolean) => void;
+  readonly ready: (track: HlsTrack, untilS: number, isAll: boolean) => void;
   /** A gap of this duration was skipped. */
   readonly skipped: (lengthS: number) => void;
-  readonly updated: (update: Update, timeline: Timeline) => void;
+  readonly updated: (update: PlaylistUpdate, timeline: RenditionTimeline) => void;
   /** An initialization section was loaded. */
-  readonly described: (loaded: Loaded) => void;
-  readonly loaded: (piece: Piece, index: number, loaded: Loaded) => void;
+  readonly initSegmentLoaded: (loaded: LoadResult) => void;
+  readonly loaded: (fragment: HlsFragment, index: number, loaded: LoadResult) => void;
   /** Polled during a download. Returns true if it should be abandoned. */
-  readonly isTooSlow: (piece: Piece, index: number, forMs: number) => boolean;
+  readonly isTooSlow: (fragment: HlsFragment, index: number, forMs: number) => boolean;
   /** Returns true if a lower rendition is available to switch to. */
-  readonly mayFall: (index: number) => boolean;
-  readonly complain: (cause: string, example: string) => void;
+  readonly canSwitchDown: (index: number) => boolean;
+  readonly onError: (cause: string, example: string) => void;
   /** Marks a rendition as failed. Returns whether another one is available. */
   readonly discard: (index: number) => boolean;
   /** All retries and renditions are exhausted. */
-  readonly gaveUp: (track: Track) => void;
+  readonly onFatalError: (track: HlsTrack) => void;
 }
 
 /** Consecutive failures after which a rendition is abandoned. Retries use exponential backoff. */
 const PLAYLIST_TRIES_MAX = 4;
-const PIECE_TRIES_MAX = 7;
+const FRAGMENT_TRIES_MAX = 7;
 const RETRY_MS = 1000;
 const RETRY_MS_MAX = 8000;
 /** Relative to the 20 s playlist timeout, hls.js allows a segment 120 s in total and 10 s for its first byte. */
@@ -63,28 +63,28 @@ const SEGMENT_TIMEOUT_FACTOR = 6;
 const FIRST_BYTE_TIMEOUT_FACTOR = 0.5;
 const WATCH_MS = 250;
 /** Tolerance for the accumulated rounding of durations. */
-const SLIP_S = 0.05;
+const TOLERANCE_S = 0.05;
 
-const pauseMs = (failures: number): number => exponentialBackoffMs(RETRY_MS, failures - 1, RETRY_MS_MAX);
+const backoffMs = (failures: number): number => exponentialBackoffMs(RETRY_MS, failures - 1, RETRY_MS_MAX);
 /** Returns true for a client error that an immediate retry will not fix. */
-const isRefusal = (status: number): boolean => status >= 400 && status < 500 && status !== 408 && status !== 429;
+const isPermanentError = (status: number): boolean => status >= 400 && status < 500 && status !== 408 && status !== 429;
 
-export class Track {
-  readonly #terms: TrackTerms;
+export class HlsTrack {
+  readonly #config: TrackConfig;
   readonly #owner: TrackOwner;
-  readonly #playlists: Channel;
-  readonly #media: Channel;
-  readonly #loading: Doze;
-  readonly #refreshing: Doze;
-  timeline: Timeline | null = null;
+  readonly #playlists: HlsLoader;
+  readonly #media: HlsLoader;
+  readonly #loading: InterruptibleSleep;
+  readonly #refreshing: InterruptibleSleep;
+  timeline: RenditionTimeline | null = null;
   /** The rendition whose playlist is loaded, its base URL, and the selected rendition. */
   index = -1;
-  #base: Base | null = null;
+  #base: PlaylistBase | null = null;
   #wanted = 0;
   /** The rendition whose playlist is being requested. */
-  #asked = -1;
+  #requested = -1;
   /** The previous fragment. Null after a seek or a switch. */
-  #last: Piece | null = null;
+  #last: HlsFragment | null = null;
   #nextS = Number.NaN;
   /** Position of the last ABR decision, so that there is one decision per fragment. */
   #chosenS = Number.NaN;
@@ -92,35 +92,35 @@ export class Track {
   #tries = 0;
   #retryMs = Number.NEGATIVE_INFINITY;
   /** Preload hints are used until a request for one fails. */
-  #isTakingHints = true;
+  #usesPreloadHints = true;
   /** The loaded key and initialization section: their URIs as written in this rendition, and as resolved. */
-  readonly #had = { key: { written: '', located: '' }, init: { written: '', located: '' } };
+  readonly #loadedResources = { key: { written: '', located: '' }, init: { written: '', located: '' } };
   #isStopped = false;
 
-  constructor(terms: TrackTerms, owner: TrackOwner, playlists: Channel, media: Channel) {
-    this.#terms = terms;
+  constructor(config: TrackConfig, owner: TrackOwner, playlists: HlsLoader, media: HlsLoader) {
+    this.#config = config;
     this.#owner = owner;
     this.#playlists = playlists;
     this.#media = media;
-    this.#loading = new Doze(terms.clock);
-    this.#refreshing = new Doze(terms.clock);
+    this.#loading = new InterruptibleSleep(config.clock);
+    this.#refreshing = new InterruptibleSleep(config.clock);
   }
 
   /** Passing an already loaded playlist avoids the first request. */
-  begin(wanted: number, known: { readonly playlist: MediaPlaylist; readonly loaded: Loaded } | null): void {
+  begin(wanted: number, known: { readonly playlist: MediaPlaylist; readonly loaded: LoadResult } | null): void {
     this.#wanted = wanted;
-    if (known !== null) this.#take(wanted, known.playlist, known.loaded, this.#terms.clock.nowMs());
+    if (known !== null) this.#applyPlaylist(wanted, known.playlist, known.loaded, this.#config.clock.nowMs());
   }
 
   /** Resolves when the track is stopped. */
   async run(): Promise<void> {
-    await Promise.all([this.#keepFresh(), this.#load()]);
+    await Promise.all([this.#reloadPlaylists(), this.#load()]);
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#playlists.giveUp();
-    this.#media.giveUp();
+    this.#playlists.abort();
+    this.#media.abort();
     this.#loading.wake();
     this.#refreshing.wake();
   }
@@ -128,24 +128,24 @@ export class Track {
   /** Continues loading from another position. */
   seek(positionS: number): void {
     this.#goTo(positionS);
-    this.#media.giveUp();
+    this.#media.abort();
     this.#loading.wake();
   }
 
   #goTo(positionS: number): void {
-    this.#nextS = this.timeline?.entryS(positionS, this.#terms.isLowLatency) ?? positionS;
+    this.#nextS = this.timeline?.entryS(positionS, this.#config.isLowLatency) ?? positionS;
     this.#last = null;
   }
 
-  async #keepFresh(): Promise<void> {
-    const { clock } = this.#terms;
-    let update: Update = 'new';
+  async #reloadPlaylists(): Promise<void> {
+    const { clock } = this.#config;
+    let update: PlaylistUpdate = 'new';
     let failures = 0;
     while (!this.#isStopped) {
       const index = this.#wanted;
-      const hasChanged = index !== this.#asked;
+      const hasChanged = index !== this.#requested;
       if (hasChanged) failures = 0;
-      this.#asked = index;
+      this.#requested = index;
       const isKnown = this.timeline !== null && this.#wanted === this.index;
       if (isKnown && clock.nowMs() < this.#reloadMs) {
         await this.#refreshing.until(this.#reloadMs);
@@ -154,40 +154,40 @@ export class Track {
       const isReload = isKnown && failures === 0;
       const dueMs = isReload && !hasChanged ? this.#reloadMs : clock.nowMs();
       // Retry without delivery directives, because they may have caused the failure.
-      const directives = isReload ? (this.timeline?.directives(update, this.#terms.isLowLatency) ?? '') : '';
+      const directives = isReload ? (this.timeline?.directives(update, this.#config.isLowLatency) ?? '') : '';
       const loaded = await this.#loadPlaylist(index, dueMs, directives);
       if (this.#isStopped) return;
       if (loaded.ended === 'cut') continue;
       const playlist = loaded.ended === 'ok' ? this.#read(loaded, directives) : null;
       if (playlist !== null) {
         failures = 0;
-        update = this.#take(index, playlist, loaded, dueMs);
+        update = this.#applyPlaylist(index, playlist, loaded, dueMs);
         this.#loading.wake();
         continue;
       }
       failures += 1;
-      const isSpent = failures >= PLAYLIST_TRIES_MAX;
-      const isHopeless = (isRefusal(loaded.status) && directives === '') || (loaded.ended === 'ok' && !isKnown);
-      if ((isSpent || isHopeless) && this.#maybeLeave(index)) continue;
-      if (isSpent) return this.#giveUp('playlist-gone', `no playlist at ${shown(loaded.place)}`);
-      await this.#refreshing.until(clock.nowMs() + pauseMs(failures));
+      const isExhausted = failures >= PLAYLIST_TRIES_MAX;
+      const isUnrecoverable = (isPermanentError(loaded.status) && directives === '') || (loaded.ended === 'ok' && !isKnown);
+      if ((isExhausted || isUnrecoverable) && this.#tryFailover(index)) continue;
+      if (isExhausted) return this.#giveUp('playlist-gone', `no playlist at ${redactedUrl(loaded.url)}`);
+      await this.#refreshing.until(clock.nowMs() + backoffMs(failures));
     }
   }
 
   /** Reports an error and returns null if the response is not a usable media playlist. */
-  #read(loaded: Loaded, directives: string): MediaPlaylist | null {
+  #read(loaded: LoadResult, directives: string): MediaPlaylist | null {
     const refuse = (why: string): null => {
-      this.#owner.complain('playlist-malformed', `${shown(loaded.place)}: ${why}`);
+      this.#owner.onError('playlist-malformed', `${redactedUrl(loaded.url)}: ${why}`);
       return null;
     };
-    const playlist = this.#terms.read(loaded.text());
+    const playlist = this.#config.read(loaded.text());
     if (typeof playlist === 'string') return refuse(playlist);
     if (playlist.kind === 'main') return refuse('expected a media playlist, but got a multivariant playlist');
     return playlist.skipped > 0 && !directives.includes('_HLS_skip') ? refuse('a delta update that was not requested') : playlist;
   }
 
   /** Fails over to another rendition, if there is one. */
-  #maybeLeave(index: number): boolean {
+  #tryFailover(index: number): boolean {
     if (!this.#owner.discard(index)) return false;
     this.#wanted = this.#owner.choose(this, this.timeline?.playlist.targetS ?? 0);
     this.#tries = 0;
@@ -196,43 +196,43 @@ export class Track {
   }
 
   #giveUp(cause: string, example: string): void {
-    this.#owner.complain(cause, example);
-    this.#owner.gaveUp(this);
+    this.#owner.onError(cause, example);
+    this.#owner.onFatalError(this);
   }
 
-  #loadPlaylist(index: number, dueMs: number, directives: string): Promise<Loaded> {
-    const { timeoutMs, query } = this.#terms;
+  #loadPlaylist(index: number, dueMs: number, directives: string): Promise<LoadResult> {
+    const { timeoutMs, query } = this.#config;
     const isHeld = directives.includes('_HLS_msn');
     const base = this.#owner.base();
-    const place = withQuery(withQuery(locate(base, this.#owner.uriOf(index)) ?? base.place, query), directives);
-    return this.#playlists.get({ name: isHeld ? 'playlist, held' : 'playlist', place, range: null, isRead: true, dueMs, timeoutMs });
+    const url = withQuery(withQuery(resolvePlaylistUri(base, this.#owner.uriOf(index)) ?? base.url, query), directives);
+    return this.#playlists.get({ name: isHeld ? 'playlist, held' : 'playlist', url, range: null, keepsBody: true, dueMs, timeoutMs });
   }
 
-  #take(index: number, playlist: MediaPlaylist, loaded: Loaded, askedMs: number): Update {
+  #applyPlaylist(index: number, playlist: MediaPlaylist, loaded: LoadResult, requestedMs: number): PlaylistUpdate {
     // The Age of a revalidating cache is unreliable, so it is capped. A copy that really is older shows up as stale.
     const atMs = loaded.endMs - Math.min(loaded.ageS, playlist.targetS) * 1000;
     const isSame = this.timeline !== null && index === this.index;
     if (!isSame) {
-      this.timeline = new Timeline(playlist, atMs, this.timeline ?? this.#owner.beside());
+      this.timeline = new RenditionTimeline(playlist, atMs, this.timeline ?? this.#owner.referenceTimeline());
       this.index = index;
     }
-    const timeline = this.timeline as Timeline;
+    const timeline = this.timeline as RenditionTimeline;
     const update = isSame ? timeline.update(playlist, atMs) : 'new';
     if (!isSame || update === 'reset') this.#last = null;
-    this.#base = baseOf(loaded.place, playlist.variables, this.#owner.base());
+    this.#base = playlistBaseOf(loaded.url, playlist.variables, this.#owner.base());
     // With blocking playlist reload, the next request is sent immediately.
     const isHeld = timeline.playlist.canBlock && update === 'new';
     this.#reloadMs = timeline.isOver
       ? Number.POSITIVE_INFINITY
       : update === 'torn' || isHeld
         ? loaded.endMs
-        : Math.max(loaded.endMs, timeline.reloadMs(askedMs, update));
+        : Math.max(loaded.endMs, timeline.reloadMs(requestedMs, update));
     this.#owner.updated(update, timeline);
     return update;
   }
 
   async #load(): Promise<void> {
-    const { clock } = this.#terms;
+    const { clock } = this.#config;
     const owner = this.#owner;
     while (!this.#isStopped) {
       const { timeline } = this;
@@ -240,10 +240,10 @@ export class Track {
         await this.#loading.until(Number.POSITIVE_INFINITY);
         continue;
       }
-      const hasFallenOut = this.#nextS < timeline.beginS - SLIP_S && !timeline.isOver;
-      if (Number.isNaN(this.#nextS) || hasFallenOut) this.#goTo(owner.beginS(this, hasFallenOut));
-      const piece = this.#nextPiece(timeline);
-      if (piece === null) {
+      const hasFallenBehind = this.#nextS < timeline.beginS - TOLERANCE_S && !timeline.isOver;
+      if (Number.isNaN(this.#nextS) || hasFallenBehind) this.#goTo(owner.beginS(this, hasFallenBehind));
+      const fragment = this.#nextFragment(timeline);
+      if (fragment === null) {
         if (timeline.isOver) owner.ready(this, this.#nextS, true);
         await this.#loading.until(Number.POSITIVE_INFINITY);
         continue;
@@ -255,54 +255,54 @@ export class Track {
       }
       if (this.#chosenS !== this.#nextS) {
         this.#chosenS = this.#nextS;
-        this.#wanted = owner.choose(this, piece.durationS);
+        this.#wanted = owner.choose(this, fragment.durationS);
       }
       if (this.#wanted !== this.index) {
-        this.#askForWanted();
+        this.#requestSelectedPlaylist();
         await this.#loading.until(Number.POSITIVE_INFINITY);
         continue;
       }
       const nextS = this.#nextS;
-      if (piece.isGap) this.#skip(piece);
+      if (fragment.isGap) this.#skip(fragment);
       // The player may have seeked during the download.
-      else if ((await this.#fetch(piece)) && this.#nextS === nextS) this.#goBehind(piece);
+      else if ((await this.#fetch(fragment)) && this.#nextS === nextS) this.#advancePast(fragment);
     }
   }
 
-  #nextPiece(timeline: Timeline): Piece | null {
-    const behindS = this.#last === null ? null : timeline.behindS(this.#last);
-    const piece = timeline.pieceAt(behindS ?? this.#nextS, this.#terms.isLowLatency);
-    return piece?.isHeld === true && !this.#isTakingHints ? null : piece;
+  #nextFragment(timeline: RenditionTimeline): HlsFragment | null {
+    const behindS = this.#last === null ? null : timeline.partEndS(this.#last);
+    const fragment = timeline.fragmentAt(behindS ?? this.#nextS, this.#config.isLowLatency);
+    return fragment?.isPreloadHint === true && !this.#usesPreloadHints ? null : fragment;
   }
 
-  #askForWanted(): void {
-    if (this.#asked === this.#wanted) return;
-    this.#playlists.giveUp();
+  #requestSelectedPlaylist(): void {
+    if (this.#requested === this.#wanted) return;
+    this.#playlists.abort();
     this.#refreshing.wake();
   }
 
-  #skip(piece: Piece): void {
-    this.#owner.skipped(piece.startS + piece.durationS - this.#nextS);
-    this.#goBehind(piece);
+  #skip(fragment: HlsFragment): void {
+    this.#owner.skipped(fragment.startS + fragment.durationS - this.#nextS);
+    this.#advancePast(fragment);
   }
 
-  #goBehind(piece: Piece): void {
-    this.#last = piece;
-    this.#nextS = piece.startS + piece.durationS;
+  #advancePast(fragment: HlsFragment): void {
+    this.#last = fragment;
+    this.#nextS = fragment.startS + fragment.durationS;
     this.#owner.ready(this, this.#nextS, false);
   }
 
   /** Returns false if the next fragment must be selected again. */
-  async #fetch(piece: Piece): Promise<boolean> {
-    const { keyUri, map } = piece;
+  async #fetch(fragment: HlsFragment): Promise<boolean> {
+    const { keyUri, map } = fragment;
     const { index } = this;
-    if (keyUri !== null && !(await this.#have('key', { uri: keyUri, range: null }))) return false;
-    if (map !== null && !(await this.#have('init', map))) return false;
+    if (keyUri !== null && !(await this.#ensureLoaded('key', { uri: keyUri, range: null }))) return false;
+    if (map !== null && !(await this.#ensureLoaded('init', map))) return false;
     if (this.#isStopped || index !== this.index) return false;
-    const { pieceName } = this.#owner;
-    const loaded = await this.#get(piece.part !== null && pieceName === 'segment' ? 'part' : pieceName, piece, piece);
+    const { requestName } = this.#owner;
+    const loaded = await this.#get(fragment.part !== null && requestName === 'segment' ? 'part' : requestName, fragment, fragment);
     if (loaded === null) return false;
-    this.#owner.loaded(piece, index, loaded);
+    this.#owner.loaded(fragment, index, loaded);
     return true;
   }
 
@@ -310,42 +310,42 @@ export class Track {
    * Loads a key or initialization section unless it is already loaded. Across renditions, the same URI can name
    * different resources, and different URIs the same one.
    */
-  async #have(name: 'key' | 'init', resource: Resource): Promise<boolean> {
+  async #ensureLoaded(name: 'key' | 'init', resource: HlsResource): Promise<boolean> {
     const { uri, range } = resource;
     const written = `${this.index} ${uri} ${range?.offset}`;
-    if (written === this.#had[name].written) return true;
-    const place = locate(this.#base as Base, uri);
-    const located = `${place?.origin}${place?.path} ${range?.offset}`;
-    if (located !== this.#had[name].located) {
+    if (written === this.#loadedResources[name].written) return true;
+    const url = resolvePlaylistUri(this.#base as PlaylistBase, uri);
+    const located = `${url?.origin}${url?.path} ${range?.offset}`;
+    if (located !== this.#loadedResources[name].located) {
       const loaded = await this.#get(name, resource, null);
       if (loaded === null) return false;
-      if (name === 'init') this.#owner.described(loaded);
+      if (name === 'init') this.#owner.initSegmentLoaded(loaded);
     }
-    this.#had[name] = { written, located };
+    this.#loadedResources[name] = { written, located };
     return true;
   }
 
-  async #get(name: RequestName, { uri, range }: Resource, piece: Piece | null): Promise<Loaded | null> {
-    const { clock, timeoutMs, query, isInspected: isRead } = this.#terms;
+  async #get(name: HlsRequestName, { uri, range }: HlsResource, fragment: HlsFragment | null): Promise<LoadResult | null> {
+    const { clock, timeoutMs, query, isInspected: keepsBody } = this.#config;
     const { index } = this;
-    const place = locate(this.#base as Base, uri);
-    if (place === undefined) {
-      if (!this.#maybeLeave(index)) this.#giveUp('playlist-malformed', `${name}: not an http(s) URL: ${withoutQuery(uri)}`);
+    const url = resolvePlaylistUri(this.#base as PlaylistBase, uri);
+    if (url === undefined) {
+      if (!this.#tryFailover(index)) this.#giveUp('playlist-malformed', `${name}: not an http(s) URL: ${withoutQuery(uri)}`);
       return null;
     }
     const dueMs = clock.nowMs();
-    const coming = this.#media.get({
+    const pending = this.#media.get({
       name,
-      place: withQuery(place, query),
+      url: withQuery(url, query),
       range,
-      isRead,
-      isClear: piece !== null && !piece.isEncrypted && name !== 'subtitles',
+      keepsBody,
+      isClear: fragment !== null && !fragment.isEncrypted && name !== 'subtitles',
       dueMs,
       timeoutMs: name === 'key' ? timeoutMs : timeoutMs * SEGMENT_TIMEOUT_FACTOR,
       firstByteMsMax: timeoutMs * FIRST_BYTE_TIMEOUT_FACTOR,
     });
-    const watch = piece === null || !this.#owner.mayFall(index) ? null : this.#watch(piece, index, dueMs);
-    const loaded = await coming;
+    const watch = fragment === null || !this.#owner.canSwitchDown(index) ? null : this.#watch(fragment, index, dueMs);
+    const loaded = await pending;
     watch?.stop();
     if (this.#isStopped || loaded.ended === 'cut') {
       this.#chosenS = Number.NaN;
@@ -355,30 +355,30 @@ export class Track {
       this.#tries = 0;
       return loaded;
     }
-    if (piece?.isHeld === true) this.#isTakingHints = false;
-    else this.#missed(index, isRefusal(loaded.status), piece, `${name} at ${shown(place)}`);
+    if (fragment?.isPreloadHint === true) this.#usesPreloadHints = false;
+    else this.#onLoadFailed(index, isPermanentError(loaded.status), fragment, `${name} at ${redactedUrl(url)}`);
     return null;
   }
 
-  #missed(index: number, isRefused: boolean, piece: Piece | null, what: string): void {
+  #onLoadFailed(index: number, isPermanent: boolean, fragment: HlsFragment | null, what: string): void {
     this.#tries += 1;
-    const isSpent = this.#tries >= PIECE_TRIES_MAX;
-    if ((isRefused || isSpent) && this.#maybeLeave(index)) return;
-    if (isSpent) return this.#giveUp('segment-gone', `${what} could not be loaded`);
+    const isExhausted = this.#tries >= FRAGMENT_TRIES_MAX;
+    if ((isPermanent || isExhausted) && this.#tryFailover(index)) return;
+    if (isExhausted) return this.#giveUp('segment-gone', `${what} could not be loaded`);
     // The newest segment of a live stream may still appear. A missing segment that has successors is skipped.
-    const { isOver, edgeS } = this.timeline as Timeline;
-    if (isRefused && piece !== null && !isOver && piece.startS + piece.durationS < edgeS - SLIP_S) this.#skip(piece);
-    else this.#retryMs = this.#terms.clock.nowMs() + pauseMs(this.#tries);
+    const { isOver, edgeS } = this.timeline as RenditionTimeline;
+    if (isPermanent && fragment !== null && !isOver && fragment.startS + fragment.durationS < edgeS - TOLERANCE_S) this.#skip(fragment);
+    else this.#retryMs = this.#config.clock.nowMs() + backoffMs(this.#tries);
   }
 
   /** Checks the progress of a download periodically, starting at half of the fragment's duration. */
-  #watch(piece: Piece, index: number, fromMs: number): { readonly stop: () => void } {
-    const { clock } = this.#terms;
-    const look = (): void => {
-      if (this.#owner.isTooSlow(piece, index, clock.nowMs() - fromMs)) this.#media.giveUp();
-      else entry = clock.at(clock.nowMs() + WATCH_MS, look);
+  #watch(fragment: HlsFragment, index: number, fromMs: number): { readonly stop: () => void } {
+    const { clock } = this.#config;
+    const checkProgress = (): void => {
+      if (this.#owner.isTooSlow(fragment, index, clock.nowMs() - fromMs)) this.#media.abort();
+      else entry = clock.at(clock.nowMs() + WATCH_MS, checkProgress);
     };
-    let entry = clock.at(fromMs + piece.durationS * 500, look);
+    let entry = clock.at(fromMs + fragment.durationS * 500, checkProgress);
     return { stop: () => clock.cancel(entry) };
   }
 }

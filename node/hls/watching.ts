@@ -7,63 +7,63 @@ import { exponentialBackoffMs } from '../base/retry.ts';
 import type { Trace } from '../base/trace.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
 import { type CookieJar, createCookieJar } from '../http/cookies.ts';
-import type { Link } from '../http/link.ts';
+import type { ConnectionSettings } from '../http/link.ts';
 import { renderFields } from '../http/render.ts';
-import { SlowLine } from '../http/slow-line.ts';
-import { createTransport, type Transport } from '../http/transport.ts';
-import { splitUrl, withLogin } from '../http/url.ts';
+import { ReadThrottle } from '../http/slow-line.ts';
+import { createHttpTransport, type HttpTransport } from '../http/transport.ts';
+import { splitUrl, withUrlCredentials } from '../http/url.ts';
 import { drawThinkMs } from '../plan/option-shapes.ts';
-import { compileTemplate, type Template, type Values } from '../plan/template.ts';
+import { compileTemplate, type Template, type TemplateValues } from '../plan/template.ts';
 import { UNANSWERED } from '../report/builtin-metrics.ts';
 import type { Recorder } from '../report/stats-types.ts';
 import { queryOf } from './addresses.ts';
-import { Doze } from './doze.ts';
-import { HttpChannel } from './http-channel.ts';
-import { Inspector, type InspectorInit } from './inspector.ts';
+import { InterruptibleSleep } from './doze.ts';
+import { HttpLoader } from './http-channel.ts';
+import { SegmentVerifier, type SegmentVerifierInit } from './inspector.ts';
 import type { HlsSeries } from './metrics.ts';
 import type { StreamOptions } from './options.ts';
-import { Player, type PlayerEnd, type PlayerSink } from './player.ts';
-import { Playlists } from './playlists.ts';
+import { HlsPlayer, type PlayerEnd, type PlayerSink } from './player.ts';
+import { PlaylistCache } from './playlists.ts';
 
 const RESTART = { distribution: 'fixed', ms: 3000 } as const;
 const RESTART_MS_MAX = 60_000;
 /** A viewer that leaves sooner than this without a first frame is not an error, because it may have only just started. */
-const PICTURE_MS_ENOUGH = 2000;
+const FIRST_FRAME_GRACE_MS = 2000;
 /** Size limits for one playlist, and for all playlists that a worker downloads concurrently. */
 const PLAYLIST_BYTES_MAX = 8 * 1024 * 1024;
-const PLAYLIST_BYTES_AT_ONCE = 256 * 1024 * 1024;
+const PLAYLIST_BYTES_TOTAL_MAX = 256 * 1024 * 1024;
 /** One in this many viewers verifies its segments. */
-const INSPECTED_EVERY = 100;
+const VERIFIED_EVERY = 100;
 /** Interval between latency samples of one viewer, in seconds. */
 const LATENCY_EVERY = 5;
 
-export interface AudienceInit {
+export interface HlsViewerGroupInit {
   readonly options: StreamOptions;
   readonly series: HlsSeries;
   readonly recorder: Recorder;
   readonly clock: Clock;
   readonly admitTarget: (url: string) => void;
-  readonly link: Link;
+  readonly link: ConnectionSettings;
   readonly trace?: Trace | undefined;
 }
 
 /** State shared by the viewers of a group in one worker. */
-export class Audience {
-  readonly init: AudienceInit;
-  readonly transport: Transport;
+export class HlsViewerGroup {
+  readonly init: HlsViewerGroupInit;
+  readonly transport: HttpTransport;
   readonly url: Template;
   readonly headers: readonly (readonly [string, Template])[];
-  readonly watchers = new Set<Watching>();
-  readonly memory = { bytes: 0, bytesMax: PLAYLIST_BYTES_AT_ONCE, bodyBytesMax: PLAYLIST_BYTES_MAX };
-  readonly #playlists = new Playlists();
-  readonly read = (text: string): ReturnType<Playlists['read']> => this.#playlists.read(text);
-  #looks = 0;
+  readonly sessions = new Set<PlaybackSession>();
+  readonly memory = { bytes: 0, bytesMax: PLAYLIST_BYTES_TOTAL_MAX, bodyBytesMax: PLAYLIST_BYTES_MAX };
+  readonly #playlists = new PlaylistCache();
+  readonly read = (text: string): ReturnType<PlaylistCache['read']> => this.#playlists.read(text);
+  #ticks = 0;
   #viewers = 0;
 
-  constructor(init: AudienceInit) {
+  constructor(init: HlsViewerGroupInit) {
     const { options, series, clock, admitTarget, link } = init;
     this.init = init;
-    this.transport = createTransport({
+    this.transport = createHttpTransport({
       clock,
       admitTarget,
       connections: 'per-endpoint',
@@ -80,81 +80,81 @@ export class Audience {
   }
 
   /** Returns a verifier for a sampled viewer, and null for the others. */
-  inspector(fail: InspectorInit['fail']): Inspector | null {
+  createVerifier(fail: SegmentVerifierInit['fail']): SegmentVerifier | null {
     const { options, recorder } = this.init;
-    return options.verify && this.#viewers++ % INSPECTED_EVERY === 0 ? new Inspector({ recorder, fail }) : null;
+    return options.verify && this.#viewers++ % VERIFIED_EVERY === 0 ? new SegmentVerifier({ recorder, fail }) : null;
   }
 
   /** Records the playing time, stall time and latency of the viewers. Called once per second. */
-  count(): void {
+  recordMetrics(): void {
     const { series, clock } = this.init;
     const nowMs = clock.nowMs();
-    const look = this.#looks++;
+    const tick = this.#ticks++;
     let at = 0;
-    for (const watching of this.watchers) {
-      watching.countTimes(nowMs);
-      if ((at++ + look) % LATENCY_EVERY !== 0) continue;
-      const latencyMs = watching.latencyMs(nowMs);
+    for (const session of this.sessions) {
+      session.countTimes(nowMs);
+      if ((at++ + tick) % LATENCY_EVERY !== 0) continue;
+      const latencyMs = session.latencyMs(nowMs);
       if (latencyMs !== null) series.latency.record(latencyMs);
     }
     this.transport.countBytes();
   }
 }
 
-export interface WatchingInit {
+export interface PlaybackSessionInit {
   readonly context: EndpointContext;
-  readonly captured: Values;
+  readonly captured: TemplateValues;
   /** Cookies from the `before` requests, which may have logged the viewer in. */
   readonly cookies: CookieJar | null;
 }
 
-export class Watching {
-  readonly #audience: Audience;
-  readonly #init: WatchingInit;
-  readonly #channels: HttpChannel[] = [];
-  #player: Player | null = null;
+export class PlaybackSession {
+  readonly #group: HlsViewerGroup;
+  readonly #init: PlaybackSessionInit;
+  readonly #loaders: HttpLoader[] = [];
+  #player: HlsPlayer | null = null;
   #dueMs = 0;
-  #hasPicture = false;
+  #hasStarted = false;
   #hasFailed = false;
   /** The stall between a failed player and the first frame of a later one: its start, and the time up to which it has been counted. */
   #outage: { readonly sinceMs: number; countedMs: number } | null = null;
-  readonly #line: SlowLine | null;
+  readonly #slowLink: ReadThrottle | null;
   readonly #delayMs: number;
-  readonly #inspector: Inspector | null;
-  readonly #restarting: Doze;
+  readonly #verifier: SegmentVerifier | null;
+  readonly #restarting: InterruptibleSleep;
 
-  constructor(audience: Audience, init: WatchingInit) {
-    this.#audience = audience;
+  constructor(group: HlsViewerGroup, init: PlaybackSessionInit) {
+    this.#group = group;
     this.#init = init;
-    const { options, clock } = audience.init;
-    const line = options.lines === undefined ? undefined : drawn(options.lines, init.context.rng.float());
-    this.#line = line?.down === undefined ? null : new SlowLine(clock, line.down);
+    const { options, clock } = group.init;
+    const line = options.lines === undefined ? undefined : pickByFraction(options.lines, init.context.rng.float());
+    this.#slowLink = line?.down === undefined ? null : new ReadThrottle(clock, line.down);
     this.#delayMs = line?.delay ?? 0;
-    this.#restarting = new Doze(clock);
-    this.#inspector = audience.inspector(init.context.fail);
+    this.#restarting = new InterruptibleSleep(clock);
+    this.#verifier = group.createVerifier(init.context.fail);
   }
 
   /** Plays until the stream ends or the viewer leaves. `onFirstFrame` is called when playback starts. */
-  async run(dueMs: number, onPicture: () => void): Promise<'over' | 'left'> {
-    const { watchers, init } = this.#audience;
+  async run(dueMs: number, onFirstFrame: () => void): Promise<'over' | 'left'> {
+    const { sessions, init } = this.#group;
     this.#dueMs = dueMs;
-    watchers.add(this);
-    const end = await this.#keepWatching(onPicture);
-    watchers.delete(this);
+    sessions.add(this);
+    const end = await this.#keepWatching(onFirstFrame);
+    sessions.delete(this);
     this.#endOutage(init.clock.nowMs());
-    this.#complainOfNoPicture();
+    this.#reportIfNeverStarted();
     return end;
   }
 
-  async #keepWatching(onPicture: () => void): Promise<'over' | 'left'> {
-    const { clock, options, series } = this.#audience.init;
+  async #keepWatching(onFirstFrame: () => void): Promise<'over' | 'left'> {
+    const { clock, options, series } = this.#group.init;
     const { context } = this.#init;
     let failures = 0;
     for (let dueMs = this.#dueMs; context.leaving === null; dueMs = clock.nowMs()) {
-      const end = await this.#watch(dueMs, onPicture);
+      const end = await this.#watch(dueMs, onFirstFrame);
       if (end === 'over' && options.repeat) {
-        if (this.#player?.isRecording === true) continue;
-        this.#complain('stream-ended', 'the live stream ended (EXT-X-ENDLIST), so the viewer left');
+        if (this.#player?.isVod === true) continue;
+        this.#reportError('stream-ended', 'the live stream ended (EXT-X-ENDLIST), so the viewer left');
       }
       if (end !== 'failed') return end;
       this.#player = null;
@@ -170,14 +170,14 @@ export class Watching {
 
   /** Records the time spent playing and stalled since the last call. */
   countTimes(nowMs: number): void {
-    const { stalled } = this.#audience.init.series;
-    let { movedMs = 0, stoodMs = 0 } = this.#player?.takeTimes(nowMs) ?? {};
+    const { stalled } = this.#group.init.series;
+    let { playedMs = 0, stalledMs = 0 } = this.#player?.takeTimes(nowMs) ?? {};
     if (this.#outage !== null) {
-      stoodMs += nowMs - this.#outage.countedMs;
+      stalledMs += nowMs - this.#outage.countedMs;
       this.#outage.countedMs = nowMs;
     }
-    if (movedMs >= 1) stalled.add(false, Math.round(movedMs));
-    if (stoodMs >= 1) stalled.add(true, Math.round(stoodMs));
+    if (playedMs >= 1) stalled.add(false, Math.round(playedMs));
+    if (stalledMs >= 1) stalled.add(true, Math.round(stalledMs));
   }
 
   latencyMs(nowMs: number): number | null {
@@ -187,7 +187,7 @@ export class Watching {
   #endOutage(nowMs: number): void {
     if (this.#outage === null) return;
     this.countTimes(nowMs);
-    this.#audience.init.series.stallDuration.record(nowMs - this.#outage.sinceMs);
+    this.#group.init.series.stallDuration.record(nowMs - this.#outage.sinceMs);
     this.#outage = null;
   }
 
@@ -196,8 +196,8 @@ export class Watching {
     this.#init.context.fail(cause, example, fields);
   };
 
-  #complain(cause: string, example: string): void {
-    this.#audience.init.series.error(cause);
+  #reportError(cause: string, example: string): void {
+    this.#group.init.series.error(cause);
     this.#fail(cause, example);
   }
 
@@ -208,26 +208,26 @@ export class Watching {
   }
 
   cut(): void {
-    for (const channel of this.#channels) channel.cut();
+    for (const loader of this.#loaders) loader.cut();
   }
 
-  async #watch(dueMs: number, onPicture: () => void): Promise<PlayerEnd> {
-    const { url, headers, read, init, transport, memory } = this.#audience;
+  async #watch(dueMs: number, onFirstFrame: () => void): Promise<PlayerEnd> {
+    const { url, headers, read, init, transport, memory } = this.#group;
     const { context, captured, cookies } = this.#init;
     const { options, series, clock } = init;
     const written = url.render(context.values, captured);
     const fields = renderFields(headers, context.values, captured);
-    const place = written === undefined ? undefined : splitUrl(written);
-    if (place === undefined || fields === undefined) {
-      context.broken(
+    const streamUrl = written === undefined ? undefined : splitUrl(written);
+    if (streamUrl === undefined || fields === undefined) {
+      context.reportGeneratorError(
         'cannot-render',
         written === undefined ? `a variable has no value in ${url.source}` : `not an http(s) URL: ${written}`,
       );
       return 'left';
     }
     const jar = cookies ?? createCookieJar();
-    const { broken } = context;
-    const home = { origin: place.origin, fields: withLogin(fields, written) ?? fields };
+    const { reportGeneratorError } = context;
+    const home = { origin: streamUrl.origin, fields: withUrlCredentials(fields, written) ?? fields };
     const viewer = {
       transport,
       cookies: jar,
@@ -235,75 +235,75 @@ export class Watching {
       home,
       series,
       fail: this.#fail,
-      broken,
-      line: this.#line,
+      reportGeneratorError,
+      line: this.#slowLink,
       delayMs: this.#delayMs,
       memory,
     };
-    const openChannel = (): HttpChannel => {
-      const channel = new HttpChannel(viewer);
-      this.#channels.push(channel);
-      return channel;
+    const openChannel = (): HttpLoader => {
+      const loader = new HttpLoader(viewer);
+      this.#loaders.push(loader);
+      return loader;
     };
-    const terms = {
+    const config = {
       clock,
       read,
       openChannel,
       isLowLatency: options.lowLatency,
-      isInspected: this.#inspector !== null,
+      isInspected: this.#verifier !== null,
       timeoutMs: options.timeout,
-      query: options.keepQuery ? queryOf(place) : '',
+      query: options.keepQuery ? queryOf(streamUrl) : '',
       quality: options.quality,
       bufferS: options.buffer === undefined ? null : options.buffer / 1000,
       audio: options.audio ?? null,
       subtitles: options.subtitles ?? null,
     };
-    const player = new Player(terms, place, this.#sink(dueMs, onPicture));
+    const player = new HlsPlayer(config, streamUrl, this.#sink(dueMs, onFirstFrame));
     this.#player = player;
     const seeking = options.seek === undefined ? null : this.#seekNow(player);
     const end = await player.run(dueMs);
     if (seeking !== null) seeking.isOver = true;
     const endMs = clock.nowMs();
     this.countTimes(endMs);
-    if (end === 'failed' && this.#hasPicture) this.#outage ??= { sinceMs: player.stillSinceMs(endMs), countedMs: endMs };
-    for (const channel of this.#channels.splice(0)) channel.release();
+    if (end === 'failed' && this.#hasStarted) this.#outage ??= { sinceMs: player.stalledSinceMs(endMs), countedMs: endMs };
+    for (const loader of this.#loaders.splice(0)) loader.release();
     return end;
   }
 
-  #sink(dueMs: number, onPicture: () => void): PlayerSink {
-    const { series } = this.#audience.init;
+  #sink(dueMs: number, onFirstFrame: () => void): PlayerSink {
+    const { series } = this.#group.init;
     return {
-      inspector: this.#inspector,
+      verifier: this.#verifier,
       firstFrame: (atMs) => {
-        series.firstFrame.record(atMs - (this.#hasPicture ? dueMs : this.#dueMs));
-        this.#hasPicture = true;
+        series.firstFrame.record(atMs - (this.#hasStarted ? dueMs : this.#dueMs));
+        this.#hasStarted = true;
         this.#endOutage(atMs);
         this.#init.context.session?.('up');
-        onPicture();
+        onFirstFrame();
       },
       stalled: (forMs) => series.stallDuration.record(forMs),
-      pieceLoaded(bps, share) {
+      fragmentLoaded(bps, share) {
         if (bps > 0) series.bitrate.record(bps);
-        if (share !== null) series.loadShare.record(share);
+        if (share !== null) series.loadTimeRatio.record(share);
       },
       switched: (isUp) => (isUp ? series.switchedUp : series.switchedDown).add(1),
       stale: () => series.stale.add(1),
-      fellOut: () => series.fellOut.add(1),
-      complain: (cause, example) => this.#complain(cause, example),
+      fellBehindWindow: () => series.fellBehindWindow.add(1),
+      onError: (cause, example) => this.#reportError(cause, example),
     };
   }
 
   /** If playback never started, the whole wait is recorded as the startup time. */
-  #complainOfNoPicture(): void {
-    const { clock, series } = this.#audience.init;
+  #reportIfNeverStarted(): void {
+    const { clock, series } = this.#group.init;
     const waitedMs = clock.nowMs() - this.#dueMs;
-    if (this.#hasPicture || waitedMs < PICTURE_MS_ENOUGH) return;
+    if (this.#hasStarted || waitedMs < FIRST_FRAME_GRACE_MS) return;
     series.firstFrame.record(waitedMs);
-    if (!this.#hasFailed) this.#complain(UNANSWERED, `playback had not started after ${Math.round(waitedMs)} ms, when the viewer left`);
+    if (!this.#hasFailed) this.#reportError(UNANSWERED, `playback had not started after ${Math.round(waitedMs)} ms, when the viewer left`);
   }
 
-  #seekNow(player: Player): { isOver: boolean } {
-    const { options, clock } = this.#audience.init;
+  #seekNow(player: HlsPlayer): { isOver: boolean } {
+    const { options, clock } = this.#group.init;
     const { rng, signal } = this.#init.context;
     const state = { isOver: false };
     const loop = async (): Promise<void> => {
@@ -319,7 +319,7 @@ export class Watching {
 }
 
 /** Picks an entry by its fraction. Returns undefined if `at` is beyond the sum of all fractions. */
-function drawn<Share extends { readonly share: number }>(shares: readonly Share[], at: number): Share | undefined {
+function pickByFraction<Share extends { readonly share: number }>(shares: readonly Share[], at: number): Share | undefined {
   let before = 0;
   return shares.find(({ share }) => {
     before += share;

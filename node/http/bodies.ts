@@ -27,7 +27,7 @@ export function compileBody({ json, text, form, multipart, file }: CallOptions, 
 }
 
 /** Returns the files that a request sends, with their keys in its options. */
-export function filesOf({
+export function requestFilesOf({
   file,
   multipart = {},
 }: Pick<CallOptions, 'file' | 'multipart'>): { readonly key: string; readonly path: string }[] {
@@ -67,16 +67,16 @@ function compileMultipart(written: NonNullable<CallOptions['multipart']>, readFi
   }
   texts.push(compileTemplate(`--${boundary}--\r\n`));
   const body = joinTemplates(texts, (rendered): readonly Buffer[] => {
-    const pieces: Buffer[] = [];
+    const chunks: Buffer[] = [];
     let text = '';
     rendered.forEach((each, index) => {
       text += each;
       const file = files[index];
       if (file === null || file === undefined) return;
-      pieces.push(Buffer.from(text, 'utf8'), file);
+      chunks.push(Buffer.from(text, 'utf8'), file);
       text = '';
     });
-    return [...pieces, Buffer.from(text, 'utf8')];
+    return [...chunks, Buffer.from(text, 'utf8')];
   });
   return { body, contentType: `multipart/form-data; boundary=${boundary}` };
 }
@@ -85,8 +85,8 @@ function compileMultipart(written: NonNullable<CallOptions['multipart']>, readFi
 function partOf(field: string, part: PartOptions): { readonly head: Template; readonly content: Template | string } {
   const name = `content-disposition: form-data; name="${quoted(field)}"`;
   if (typeof part === 'string') return { head: literal(name), content: compileTemplate(part) };
-  const headOf = (told: Template, type: string): Template =>
-    joinTemplates([told], ([text = '']) => `${name}; filename="${quoted(text)}"\r\ncontent-type: ${type}`);
+  const headOf = (fileName: Template, type: string): Template =>
+    joinTemplates([fileName], ([text = '']) => `${name}; filename="${quoted(text)}"\r\ncontent-type: ${type}`);
   if ('text' in part) {
     const head = part.name === undefined ? literal(`${name}\r\ncontent-type: ${part.type}`) : headOf(compileTemplate(part.name), part.type);
     return { head, content: compileTemplate(part.text) };

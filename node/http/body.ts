@@ -11,7 +11,7 @@ export interface BodyText {
   readonly problem: string | null;
 }
 
-type Unpack = (bytes: Buffer, options: { readonly maxOutputLength: number; readonly finishFlush?: number }) => Buffer;
+type Decompress = (bytes: Buffer, options: { readonly maxOutputLength: number; readonly finishFlush?: number }) => Buffer;
 
 /** Limit on the decompressed size, as a defense against decompression bombs. */
 const TEXT_BYTES_MAX = 32 * 1024 * 1024;
@@ -20,20 +20,20 @@ const TEXT_BYTES_MAX = 32 * 1024 * 1024;
  * Cache of recently decompressed bodies. Thousands of viewers receive the same few playlists, and initializing zlib
  * costs more than comparing them.
  */
-const recent: { readonly packed: Buffer; readonly plain: Buffer }[] = [];
+const recent: { readonly compressed: Buffer; readonly plain: Buffer }[] = [];
 const RECENT_MAX = 8;
 const RECENT_BYTES_MAX = 256 * 1024;
 
-const gunzip: Unpack = (packed, options) => {
-  const known = recent.find((each) => each.packed.equals(packed));
+const gunzip: Decompress = (compressed, options) => {
+  const known = recent.find((each) => each.compressed.equals(compressed));
   if (known !== undefined) return known.plain;
-  const plain = gunzipSync(packed, options);
-  if (packed.length + plain.length <= RECENT_BYTES_MAX) recent.unshift({ packed, plain });
+  const plain = gunzipSync(compressed, options);
+  if (compressed.length + plain.length <= RECENT_BYTES_MAX) recent.unshift({ compressed, plain });
   if (recent.length > RECENT_MAX) recent.pop();
   return plain;
 };
 
-const codings: Readonly<Record<string, Unpack>> = {
+const codings: Readonly<Record<string, Decompress>> = {
   gzip: gunzip,
   'x-gzip': gunzip,
   // Many servers omit the zlib header.
@@ -45,10 +45,10 @@ const codings: Readonly<Record<string, Unpack>> = {
 export function bodyText(bytes: Buffer, headers: IncomingHttpHeaders): BodyText {
   let body = bytes;
   for (const coding of codingsOf(headers)) {
-    const unpack = Object.hasOwn(codings, coding) ? codings[coding] : undefined;
-    if (unpack === undefined) return { text: '', problem: `unknown content-encoding ${coding.slice(0, 40)}` };
+    const decompress = Object.hasOwn(codings, coding) ? codings[coding] : undefined;
+    if (decompress === undefined) return { text: '', problem: `unknown content-encoding ${coding.slice(0, 40)}` };
     try {
-      body = unpack(body, { maxOutputLength: TEXT_BYTES_MAX });
+      body = decompress(body, { maxOutputLength: TEXT_BYTES_MAX });
     } catch (error) {
       return { text: '', problem: `${coding} decompression failed: ${(error as Error).message}` };
     }
@@ -65,11 +65,11 @@ export function bodyStart(bytes: Uint8Array, headers: IncomingHttpHeaders, bytes
   let body: Buffer = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, bytesMax));
   try {
     for (const coding of codingsOf(headers)) {
-      const unpack = Object.hasOwn(codings, coding) ? codings[coding] : undefined;
-      if (unpack === undefined) return '';
+      const decompress = Object.hasOwn(codings, coding) ? codings[coding] : undefined;
+      if (decompress === undefined) return '';
       // The cache of `gunzip` is for complete bodies.
       const options = { maxOutputLength: START_BYTES_MAX, finishFlush: PARTIAL_FLUSH[coding] ?? constants.Z_SYNC_FLUSH };
-      body = (unpack === gunzip ? gunzipSync : unpack)(body, options);
+      body = (decompress === gunzip ? gunzipSync : decompress)(body, options);
     }
   } catch {
     return '';

@@ -5,69 +5,69 @@
 import type { ReportError } from '../base/error-fields.ts';
 import { exponentialBackoffMs } from '../base/retry.ts';
 import type { Rng } from '../base/rng.ts';
-import { secretsAmong } from '../base/secrets.ts';
+import { secretValuesOf } from '../base/secrets.ts';
 import { isStatusIn } from '../plan/option-shapes.ts';
-import type { Values } from '../plan/template.ts';
-import type { Call } from './call.ts';
-import { type Answer, lazyJson } from './checks.ts';
+import type { TemplateValues } from '../plan/template.ts';
+import type { CompiledRequest } from './call.ts';
+import { type CheckedResponse, lazyJson } from './checks.ts';
 import { HttpClient } from './client.ts';
-import { complaintOf } from './complaint.ts';
+import { requestErrorOf } from './complaint.ts';
 import type { CookieJar } from './cookies.ts';
 import { cookieSecrets } from './excerpt.ts';
-import { Digests } from './login.ts';
-import { renderCall } from './render.ts';
+import { DigestAuthenticator } from './login.ts';
+import { renderRequest } from './render.ts';
 import { retryAfterMs } from './retry-after.ts';
-import type { Transport } from './transport.ts';
-import type { HttpAnswer, HttpRequest, Redirection, RequestObserver } from './types.ts';
+import type { HttpTransport } from './transport.ts';
+import type { HttpRequest, HttpResponse, Redirection, RequestObserver } from './types.ts';
 
 /** The part of an endpoint's context that is needed to make requests. */
-export interface CallerContext {
+export interface HttpSessionContext {
   /** Template values other than captures. */
-  readonly values: Values;
+  readonly values: TemplateValues;
   /** Reports an error of the target. */
   readonly fail: ReportError;
   /** Reports an error of the generator. */
-  readonly broken: (cause: string, example: string) => void;
+  readonly reportGeneratorError: (cause: string, example: string) => void;
   /** Aborts when the endpoint is asked to leave, which cancels any wait for a retry. */
   readonly signal: AbortSignal;
   readonly rng: Pick<Rng, 'float'>;
 }
 
 /** `no-answer`: no usable response. `left`: the endpoint is leaving. */
-export type Outcome = 'ok' | 'failed' | 'no-answer' | 'left';
+export type RequestOutcome = 'ok' | 'failed' | 'no-answer' | 'left';
 
 /** Initial backoff after a 429 or 503 without Retry-After. It doubles with each retry. */
 const RETRY_MS_FIRST = 1000;
-const BUSY: ReadonlySet<number> = new Set([429, 503]);
+const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([429, 503]);
 /** Minimum time before a pending request counts as overdue, however fast the others were. */
 const OVERDUE_MS_MIN = 5000;
 const BEFORE_HINT_LENGTH_MAX = 150;
 
-export class Caller implements RequestObserver {
+export class HttpSession implements RequestObserver {
   /** Time at which the last request ended, whatever its outcome. */
-  overMs = 0;
-  readonly #transport: Transport;
-  readonly #context: CallerContext;
+  lastEndMs = 0;
+  readonly #transport: HttpTransport;
+  readonly #context: HttpSessionContext;
   readonly #cookies: CookieJar | null;
   readonly #client: HttpClient;
   /** The request in progress. */
-  #call: Call | null = null;
+  #call: CompiledRequest | null = null;
   /** Start of the wait for the pending response, or NaN if none is pending. */
   #sinceMs = Number.NaN;
   #isExpected = false;
   /** Time at which the request must be retried, or null if it is finished. */
-  #againMs: number | null = null;
+  #retryAtMs: number | null = null;
   #retries = 0;
   #isChallenged = false;
   /** Null until a server sends a Digest challenge. */
-  #digests: Digests | null = null;
+  #digests: DigestAuthenticator | null = null;
   /** Retry-After of the last 429 or 503 response to this request, or 0 if there was none. */
   retryAfterMs = 0;
   #captured: Record<string, string> = {};
   /** The captures that resetIteration() keeps, or null if it keeps nothing. */
-  #lasting: Values | null = null;
+  #persistentCaptures: TemplateValues | null = null;
 
-  constructor(transport: Transport, context: CallerContext, cookies: CookieJar | null) {
+  constructor(transport: HttpTransport, context: HttpSessionContext, cookies: CookieJar | null) {
     this.#transport = transport;
     this.#context = context;
     this.#cookies = cookies;
@@ -75,30 +75,30 @@ export class Caller implements RequestObserver {
   }
 
   /** The captured values, keyed by their template names (captured.NAME). */
-  get captured(): Values {
+  get captured(): TemplateValues {
     return this.#captured;
   }
 
   /** Makes the current captures and all cookies, including future ones, persist across iterations. */
-  settle(): void {
-    this.#lasting = { ...this.#captured };
+  persistState(): void {
+    this.#persistentCaptures = { ...this.#captured };
   }
 
   /**
    * Starts a new iteration. Without persistState(), all captures and cookies are cleared. With it, only later captures
    * are dropped, and a persistent name that was captured again, such as a refreshed token, keeps its new value.
    */
-  forget(): void {
-    const lasting = this.#lasting;
+  resetIteration(): void {
+    const persistent = this.#persistentCaptures;
     const latest = this.#captured;
     this.#captured = {};
-    if (lasting === null) return this.#cookies?.clear();
-    for (const name of Object.keys(lasting)) this.#captured[name] = latest[name] ?? (lasting[name] as string);
+    if (persistent === null) return this.#cookies?.clear();
+    for (const name of Object.keys(persistent)) this.#captured[name] = latest[name] ?? (persistent[name] as string);
   }
 
   /** Returns true if the pending request has waited much longer than any recent response took. */
   isOverdue(nowMs: number): boolean {
-    return nowMs - this.#sinceMs > (this.#call?.longest.patienceMs(OVERDUE_MS_MIN) ?? OVERDUE_MS_MIN);
+    return nowMs - this.#sinceMs > (this.#call?.longest.overdueAfterMs(OVERDUE_MS_MIN) ?? OVERDUE_MS_MIN);
   }
 
   /** Sets the deadline for leaving. See HttpClient.leaveBy. */
@@ -115,164 +115,164 @@ export class Caller implements RequestObserver {
   }
 
   /** Performs one request, including its redirects and retries. */
-  async perform(call: Call, dueMs: number): Promise<Outcome> {
-    const request = renderCall(call, this.#context.values, this.#captured);
+  async perform(call: CompiledRequest, dueMs: number): Promise<RequestOutcome> {
+    const request = renderRequest(call, this.#context.values, this.#captured);
     if (typeof request === 'string') {
-      this.overMs = this.#transport.clock.nowMs();
-      this.#context.broken('cannot-render', request);
+      this.lastEndMs = this.#transport.clock.nowMs();
+      this.#context.reportGeneratorError('cannot-render', request);
       return 'no-answer';
     }
     this.#call = call;
     this.retryAfterMs = 0;
     this.#retries = 0;
     this.#isChallenged = false;
-    let answer = await this.#send(request, dueMs, call);
-    for (let againMs = this.#againMs; againMs !== null; againMs = this.#againMs) {
+    let response = await this.#send(request, dueMs, call);
+    for (let retryAtMs = this.#retryAtMs; retryAtMs !== null; retryAtMs = this.#retryAtMs) {
       const { clock } = this.#transport;
-      if (againMs > answer.endMs && (await clock.until(againMs, this.#context.signal)) === 'aborted') {
-        call.figures?.giveUp();
-        this.#complain(call, answer);
+      if (retryAtMs > response.endMs && (await clock.until(retryAtMs, this.#context.signal)) === 'aborted') {
+        call.metrics?.giveUp();
+        this.#reportFailure(call, response);
         return 'left';
       }
-      answer = await this.#send(answer.request, againMs, call);
+      response = await this.#send(response.request, retryAtMs, call);
     }
-    this.overMs = answer.endMs;
+    this.lastEndMs = response.endMs;
     this.#sinceMs = Number.NaN;
-    switch (answer.ended) {
+    switch (response.ended) {
       case 'answered':
-        return this.#judge(call, answer);
+        return this.#evaluate(call, response);
       case 'interrupted':
         return 'left';
       case 'refused':
-        this.#complainOfPlace(call, answer);
+        this.#reportDisallowedTarget(call, response);
         return 'no-answer';
       default:
         return 'no-answer';
     }
   }
 
-  #send(request: HttpRequest, dueMs: number, { digest, terms }: Call): Promise<HttpAnswer> {
-    this.#againMs = null;
+  #send(request: HttpRequest, dueMs: number, { digest, sendOptions }: CompiledRequest): Promise<HttpResponse> {
+    this.#retryAtMs = null;
     // A request that is behind schedule is sent when the previous one ends.
-    this.#sinceMs = Math.max(dueMs, this.overMs);
-    return this.#client.send(digest === null ? request : (this.#digests?.signed(request) ?? request), dueMs, terms);
+    this.#sinceMs = Math.max(dueMs, this.lastEndMs);
+    return this.#client.send(digest === null ? request : (this.#digests?.authorize(request) ?? request), dueMs, sendOptions);
   }
 
-  #judge(call: Call, answer: HttpAnswer): Outcome {
-    const isWhole = this.#examine(call, answer);
-    if (call.terms.body !== 'count' || !this.#isExpected) this.#client.forgetBody();
-    return isWhole && this.#isExpected ? 'ok' : 'failed';
+  #evaluate(call: CompiledRequest, response: HttpResponse): RequestOutcome {
+    const hasAllCaptures = this.#runChecksAndCaptures(call, response);
+    if (call.sendOptions.body !== 'count' || !this.#isExpected) this.#client.releaseBody();
+    return hasAllCaptures && this.#isExpected ? 'ok' : 'failed';
   }
 
-  requestOver(answer: HttpAnswer, redirection: Redirection): void {
+  onRequestEnd(response: HttpResponse, redirection: Redirection): void {
     const call = this.#call;
     if (call === null) return;
-    const { ended, status } = answer;
-    this.#sinceMs = redirection === 'followed' ? answer.endMs : Number.NaN;
-    this.#againMs = ended === 'answered' && redirection === 'none' && status >= 400 ? this.#anotherTryMs(call, answer) : null;
+    const { ended, status } = response;
+    this.#sinceMs = redirection === 'followed' ? response.endMs : Number.NaN;
+    this.#retryAtMs = ended === 'answered' && redirection === 'none' && status >= 400 ? this.#nextRetryMs(call, response) : null;
     // Time spent waiting to be dispatched is not part of the server's response time.
-    const waitedMs = answer.endMs - answer.dispatchedMs;
-    if (ended === 'answered') call.longest.note(waitedMs, answer.endMs);
+    const waitedMs = response.endMs - response.dispatchedMs;
+    if (ended === 'answered') call.longest.record(waitedMs, response.endMs);
     this.#isExpected =
       ended === 'interrupted'
-        ? waitedMs <= call.longest.patienceMs()
-        : this.#againMs !== null || (ended === 'answered' && redirection !== 'too-many' && isStatusIn(status, call.expect));
-    call.figures?.add(answer, this.#againMs === null ? this.#isExpected : null);
+        ? waitedMs <= call.longest.overdueAfterMs()
+        : this.#retryAtMs !== null || (ended === 'answered' && redirection !== 'too-many' && isStatusIn(status, call.expect));
+    call.metrics?.add(response, this.#retryAtMs === null ? this.#isExpected : null);
     if (redirection === 'too-many') {
-      const example = `${call.name}: still redirected after ${answer.redirects} redirects, at ${answer.request.path}`;
+      const example = `${call.name}: still redirected after ${response.redirects} redirects, at ${response.request.path}`;
       this.#context.fail('redirect-limit', example);
-    } else if (!this.#isExpected) this.#complain(call, answer);
+    } else if (!this.#isExpected) this.#reportFailure(call, response);
   }
 
   /** Returns when to retry the request, either with Digest credentials or after a 429 or 503. Returns null if it is not retried. */
-  #anotherTryMs({ digest, retries }: Call, answer: HttpAnswer): number | null {
-    const { status, endMs } = answer;
-    const isBusy = BUSY.has(status);
-    if (isBusy) this.retryAfterMs = retryAfterMs(answer.headers);
+  #nextRetryMs({ digest, retries }: CompiledRequest, response: HttpResponse): number | null {
+    const { status, endMs } = response;
+    const isBusy = RETRYABLE_STATUSES.has(status);
+    if (isBusy) this.retryAfterMs = retryAfterMs(response.headers);
     const { signal, values, rng } = this.#context;
     if (signal.aborted) return null;
     if (status === 401 && digest !== null) {
-      this.#digests ??= new Digests();
+      this.#digests ??= new DigestAuthenticator();
       const cnonce = Math.floor(rng.float() * 2 ** 48).toString(16);
       const isSecond = this.#isChallenged;
       this.#isChallenged = true;
-      return this.#digests.learn(digest, answer, isSecond, values, this.#captured, cnonce) ? endMs : null;
+      return this.#digests.handleChallenge(digest, response, isSecond, values, this.#captured, cnonce) ? endMs : null;
     }
     if (!isBusy || this.#retries >= retries) return null;
     const waitMs = exponentialBackoffMs(RETRY_MS_FIRST, this.#retries++);
     return endMs + (this.retryAfterMs || waitMs);
   }
 
-  #complain(call: Call, answer: HttpAnswer): void {
-    const { side, cause, example, fields } = complaintOf(call.name, answer, () => this.#describe(call, answer));
-    const { fail, broken } = this.#context;
-    const hint = answer.ended === 'answered' ? this.#hint(answer) : '';
+  #reportFailure(call: CompiledRequest, response: HttpResponse): void {
+    const { side, cause, example, fields } = requestErrorOf(call.name, response, () => this.#describe(call, response));
+    const { fail, reportGeneratorError } = this.#context;
+    const hint = response.ended === 'answered' ? this.#hint(response) : '';
     // A long body must not push the hint beyond the length that a report keeps.
     if (side === 'target') fail(cause, hint === '' ? example : example.slice(0, BEFORE_HINT_LENGTH_MAX) + hint, fields);
-    else broken(cause, example);
+    else reportGeneratorError(cause, example);
   }
 
   /** The status and the start of the body, without this endpoint's cookies and secret variables. */
-  #describe({ descriptions, digest }: Call, answer: HttpAnswer): string {
-    return descriptions.of(answer, () => {
+  #describe({ descriptions, digest }: CompiledRequest, response: HttpResponse): string {
+    return descriptions.of(response, () => {
       const { values } = this.#context;
       const password = digest?.password.render(values, this.#captured) ?? '';
-      return [...cookieSecrets(this.#cookies, answer), ...secretsAmong({ ...values, ...this.#captured, password })];
+      return [...cookieSecrets(this.#cookies, response), ...secretValuesOf({ ...values, ...this.#captured, password })];
     });
   }
 
   /** Hints at the most common cause of a 401 or 403 after a form login. */
-  #hint({ status, request }: HttpAnswer): string {
+  #hint({ status, request }: HttpResponse): string {
     const isUnknown = (status === 401 || status === 403) && this.#cookies === null && !request.headers.includes('authorization');
     return isUnknown ? ' (cookies are not kept: `cookies: true`)' : '';
   }
 
-  #complainOfPlace({ name }: Call, { request, redirects }: HttpAnswer): void {
+  #reportDisallowedTarget({ name }: CompiledRequest, { request, redirects }: HttpResponse): void {
     const example = `${name}: ${request.origin} is not among the run's targets`;
     if (redirects > 0) this.#context.fail('redirect-refused', example);
-    else this.#context.broken('target-refused', example);
+    else this.#context.reportGeneratorError('target-refused', example);
   }
 
   /**
    * Runs the checks and captures on a response. Returns false if a required capture found nothing, because later
    * requests would lack its value.
    */
-  #examine(call: Call, answer: HttpAnswer): boolean {
-    const { name, checks, captures, terms } = call;
+  #runChecksAndCaptures(call: CompiledRequest, response: HttpResponse): boolean {
+    const { name, checks, captures, sendOptions } = call;
     if (checks.length === 0 && captures.length === 0) return true;
-    const { status, endMs, dueMs } = answer;
-    const isRead = terms.body === 'text';
-    const text = isRead ? answer.text() : '';
-    const problem = isRead ? answer.bodyProblem : null;
-    const seen: Answer = {
+    const { status, endMs, dueMs } = response;
+    const isRead = sendOptions.body === 'text';
+    const text = isRead ? response.text() : '';
+    const problem = isRead ? response.bodyProblem : null;
+    const checked: CheckedResponse = {
       status,
-      headers: () => answer.headers,
+      headers: () => response.headers,
       text,
       json: lazyJson(text),
       durationMs: endMs - dueMs,
       random: this.#context.rng.float,
-      fill: (template) => template.constant ?? template.render(this.#context.values, this.#captured),
+      render: (template) => template.constant ?? template.render(this.#context.values, this.#captured),
     };
     for (const check of checks) {
-      const holds = check.holds(seen);
+      const holds = check.passes(checked);
       check.series?.add(holds);
-      this.#transport.trace?.({ kind: 'check', name: check.name, passed: holds, source: check.source, found: check.find(seen) ?? null });
+      this.#transport.trace?.({ kind: 'check', name: check.name, passed: holds, source: check.source, found: check.find(checked) ?? null });
       if (!holds && !(check.needsBody && problem !== null))
-        this.#context.fail(`check-failed:${check.name}`, `${name} ${this.#describe(call, answer)}`, { request: name });
+        this.#context.fail(`check-failed:${check.name}`, `${name} ${this.#describe(call, response)}`, { request: name });
     }
     // The body could not be decoded, so failed body checks would be misleading.
     if (problem !== null) this.#context.fail('body-unreadable', `${name}: the response body cannot be checked: ${problem}`);
     let foundAll = true;
     for (const capture of captures) {
-      const value = capture.take(seen);
-      this.#transport.trace?.({ kind: 'capture', name: capture.name, source: capture.says, found: value ?? null });
+      const value = capture.extract(checked);
+      this.#transport.trace?.({ kind: 'capture', name: capture.name, source: capture.description, found: value ?? null });
       if (value === undefined) {
         delete this.#captured[capture.key];
         if (capture.isOptional && problem === null) continue;
         foundAll = false;
         // After an unexpected status or an unreadable body, a missing value is not a separate error.
         if (problem !== null || !this.#isExpected) continue;
-        const example = `${name}: no value at ${capture.says} for '${capture.name}'; the request ${this.#describe(call, answer)}`;
+        const example = `${name}: no value at ${capture.description} for '${capture.name}'; the request ${this.#describe(call, response)}`;
         this.#context.fail(`capture-failed:${capture.name}`, example, { request: name });
       } else {
         this.#captured[capture.key] = value;

@@ -2,51 +2,56 @@
 // With `shared`, all endpoints of a group in this worker use one pool per origin.
 
 import type { Socket } from 'node:net';
-import type { Wire } from './exchange.ts';
-import { Http2Wire } from './http2-wire.ts';
-import type { Reading } from './reading.ts';
-import type { SlowLine } from './slow-line.ts';
-import type { Sockets } from './sockets.ts';
-import { WireClient } from './wire.ts';
-import { WirePool } from './wire-pool.ts';
+import type { RequestDispatcher } from './exchange.ts';
+import { Http2Dispatcher } from './http2-wire.ts';
+import type { SocketReader } from './reading.ts';
+import type { ReadThrottle } from './slow-line.ts';
+import type { HttpSockets } from './sockets.ts';
+import { Http1Client } from './wire.ts';
+import { Http1Pool } from './wire-pool.ts';
 
-export interface ConnectionsOptions {
+export interface HttpConnectionsOptions {
   readonly connections: 'per-endpoint' | 'shared';
   /** Maximum size of a shared pool, per origin. */
   readonly connectionsMax: number;
   readonly keepAlive: boolean;
 }
 
-export interface Connections {
+export interface HttpConnections {
   /** Returns an endpoint's dispatcher for an origin. `own` holds that endpoint's connections. */
-  readonly dispatcherOf: (own: OwnClients, origin: string) => Wire;
+  readonly dispatcherOf: (own: EndpointConnections, origin: string) => RequestDispatcher;
   /** Closes an endpoint's connection to an origin immediately. A shared pool is not affected. */
-  readonly discard: (own: OwnClients, origin: string) => void;
-  readonly release: (own: OwnClients) => void;
+  readonly discard: (own: EndpointConnections, origin: string) => void;
+  readonly release: (own: EndpointConnections) => void;
   readonly close: () => Promise<void>;
 }
 
-interface Connection extends Wire {
+interface Connection extends RequestDispatcher {
   destroy(): unknown;
 }
 
-interface Taking {
+interface AdoptsSocket {
   /** Adopts an established connection that has not been used yet. */
-  take(socket: Socket, reading: Reading): void;
+  take(socket: Socket, reading: SocketReader): void;
 }
 
 /** The connections of one endpoint, by origin. They are created on first use, because many endpoints are idle. */
-export interface OwnClients {
+export interface EndpointConnections {
   /** The endpoint's bandwidth limit, or null if it has none. */
-  readonly line: SlowLine | null;
+  readonly line: ReadThrottle | null;
   origin: string;
   client: Connection | null;
   others: Map<string, Connection> | null;
 }
 
-export const noClients = (line: SlowLine | null): OwnClients => ({ line, origin: '', client: null, others: null });
+export const emptyEndpointConnections = (line: ReadThrottle | null): EndpointConnections => ({
+  line,
+  origin: '',
+  client: null,
+  others: null,
+});
 
-export function createConnections(options: ConnectionsOptions, sockets: Sockets, nowMs: () => number): Connections {
+export function createHttpConnections(options: HttpConnectionsOptions, sockets: HttpSockets, nowMs: () => number): HttpConnections {
   const { keepAlive } = options;
   const clients = new Set<Connection>();
   const drop = (client: Connection | null | undefined): void => {
@@ -55,24 +60,24 @@ export function createConnections(options: ConnectionsOptions, sockets: Sockets,
     void client.destroy();
   };
   /** Offers HTTP/2 where it is enabled. One multiplexed connection then replaces several HTTP/1.1 connections. */
-  const withHttp2 = (origin: string, connectionsMax: number, create: (origin: string) => Connection & Taking): Connection => {
+  const withHttp2 = (origin: string, connectionsMax: number, create: (origin: string) => Connection & AdoptsSocket): Connection => {
     const { http2 } = sockets.link;
     const isOffered = http2 === 'prior-knowledge' || (http2 && origin.startsWith('https:'));
     if (!isOffered || !keepAlive) return create(origin);
-    const fallBack = (socket: Socket, reading: Reading): Connection => {
+    const fallBack = (socket: Socket, reading: SocketReader): Connection => {
       const client = create(origin);
       client.take(socket, reading);
       return client;
     };
-    return new Http2Wire({ origin, sockets, nowMs, connectionsMax, fallBack });
+    return new Http2Dispatcher({ origin, sockets, nowMs, connectionsMax, fallBack });
   };
-  const createClient = (origin: string, line: SlowLine | null): Connection => {
-    const create = (): WireClient => new WireClient({ origin, sockets, nowMs, keepAlive, line });
+  const createClient = (origin: string, line: ReadThrottle | null): Connection => {
+    const create = (): Http1Client => new Http1Client({ origin, sockets, nowMs, keepAlive, line });
     const client = line === null ? withHttp2(origin, 1, create) : create();
     clients.add(client);
     return client;
   };
-  const perEndpoint: Connections = {
+  const perEndpoint: HttpConnections = {
     dispatcherOf: (own, origin) => clientOf(own, origin, createClient),
     discard(own, origin) {
       if (own.origin === origin) {
@@ -93,11 +98,11 @@ export function createConnections(options: ConnectionsOptions, sockets: Sockets,
   };
   const { connectionsMax } = options;
   const createPool = (origin: string): Connection =>
-    withHttp2(origin, connectionsMax, () => new WirePool({ origin, sockets, nowMs, keepAlive, line: null }, connectionsMax));
+    withHttp2(origin, connectionsMax, () => new Http1Pool({ origin, sockets, nowMs, keepAlive, line: null }, connectionsMax));
   return options.connections === 'per-endpoint' ? perEndpoint : sharedConnections(createPool);
 }
 
-function clientOf(own: OwnClients, origin: string, create: (origin: string, line: SlowLine | null) => Connection): Connection {
+function clientOf(own: EndpointConnections, origin: string, create: (origin: string, line: ReadThrottle | null) => Connection): Connection {
   if (own.origin === origin && own.client !== null) return own.client;
   if (own.client === null) {
     own.origin = origin;
@@ -113,7 +118,7 @@ function clientOf(own: OwnClients, origin: string, create: (origin: string, line
   return client;
 }
 
-function sharedConnections(create: (origin: string) => Connection): Connections {
+function sharedConnections(create: (origin: string) => Connection): HttpConnections {
   const pools = new Map<string, Connection>();
   return {
     dispatcherOf(_own, origin) {

@@ -3,7 +3,7 @@
 // suffix and cross-site rules are omitted, because every host is a target of the test. Cookies that browsers reject are
 // also rejected here, so that a login that fails for users fails in the test.
 
-import type { Place } from './types.ts';
+import type { SplitUrl } from './types.ts';
 
 /** The response headers that are needed to store cookies. */
 export interface CookieFields {
@@ -12,9 +12,9 @@ export interface CookieFields {
 }
 
 export interface CookieJar {
-  readonly take: (from: Place, fields: CookieFields, nowMs: number) => void;
+  readonly store: (from: SplitUrl, fields: CookieFields, nowMs: number) => void;
   /** Value of the Cookie header, or undefined when there is none to send. */
-  readonly headerFor: (to: Place, nowMs: number) => string | undefined;
+  readonly headerFor: (to: SplitUrl, nowMs: number) => string | undefined;
   readonly clear: () => void;
 }
 
@@ -37,7 +37,7 @@ const LONG_PAST_MS = Date.UTC(2000, 0);
 export function createCookieJar(): CookieJar {
   let cookies: Cookie[] = [];
   return {
-    take(from, fields, nowMs) {
+    store(from, fields, nowMs) {
       const lines = fields['set-cookie'];
       if (lines === undefined) return;
       for (const line of typeof lines === 'string' ? [lines] : lines) {
@@ -57,8 +57,8 @@ export function createCookieJar(): CookieJar {
       const sent = cookies.filter(
         (cookie) =>
           cookie.endsMs > nowMs &&
-          (cookie.isHostOnly ? host === cookie.domain : isWithin(host, cookie.domain)) &&
-          isBelow(path, cookie.path) &&
+          (cookie.isHostOnly ? host === cookie.domain : domainMatches(host, cookie.domain)) &&
+          pathMatches(path, cookie.path) &&
           (isSafe || !cookie.isSecure),
       );
       if (sent.length === 0) return undefined;
@@ -76,7 +76,7 @@ const isSame = (one: Cookie, other: Cookie): boolean =>
   one.name === other.name && one.domain === other.domain && one.path === other.path && one.isHostOnly === other.isHostOnly;
 
 /** RFC 6265, 5.2 and 5.3. Returns undefined if the cookie is invalid or this host may not set it. */
-function parseCookie(line: string, from: Place, date: string | undefined, nowMs: number): Cookie | undefined {
+function parseCookie(line: string, from: SplitUrl, date: string | undefined, nowMs: number): Cookie | undefined {
   const [pair = '', ...written] = line.split(';');
   const equals = pair.indexOf('=');
   const name = equals < 0 ? '' : pair.slice(0, equals).trim();
@@ -90,7 +90,7 @@ function parseCookie(line: string, from: Place, date: string | undefined, nowMs:
   }
   const host = hostOf(from.origin);
   const domain = (attributes.get('domain') ?? '').replace(/^\./, '').toLowerCase();
-  if (domain !== '' && !isWithin(host, domain)) return undefined;
+  if (domain !== '' && !domainMatches(host, domain)) return undefined;
   const path = attributes.get('path') ?? '';
   const isSecure = attributes.has('secure');
   const isHostOnly = domain === '' || isAddress(host);
@@ -101,7 +101,7 @@ function parseCookie(line: string, from: Place, date: string | undefined, nowMs:
     value,
     domain: domain === '' ? host : domain,
     isHostOnly,
-    path: path.startsWith('/') ? path : folderOf(from.path),
+    path: path.startsWith('/') ? path : defaultPath(from.path),
     isSecure,
     endsMs: nowMs + lifetimeMs(attributes, date),
   };
@@ -118,13 +118,13 @@ function lifetimeMs(attributes: ReadonlyMap<string, string>, date: string | unde
   const expires = attributes.get('expires');
   const endMs = expires === undefined ? Number.NaN : Date.parse(expires);
   if (Number.isNaN(endMs)) return Number.POSITIVE_INFINITY;
-  const saidMs = date === undefined ? Number.NaN : Date.parse(date);
-  if (!Number.isNaN(saidMs)) return endMs - saidMs;
+  const serverDateMs = date === undefined ? Number.NaN : Date.parse(date);
+  if (!Number.isNaN(serverDateMs)) return endMs - serverDateMs;
   return endMs < LONG_PAST_MS ? 0 : Number.POSITIVE_INFINITY;
 }
 
 /** RFC 6265, 5.1.4: the default path of a cookie. */
-function folderOf(path: string): string {
+function defaultPath(path: string): string {
   const end = path.search(/[?#]/);
   const slash = (end < 0 ? path : path.slice(0, end)).lastIndexOf('/');
   return slash <= 0 ? '/' : path.slice(0, slash);
@@ -139,10 +139,10 @@ const hostOf = (origin: string): string =>
 const isAddress = (host: string): boolean => host.startsWith('[') || /^[\d.]+$/.test(host);
 
 /** RFC 6265, 5.1.3. A domain without a dot matches only itself, because it would otherwise cover a whole top-level domain. */
-const isWithin = (host: string, domain: string): boolean =>
+const domainMatches = (host: string, domain: string): boolean =>
   host === domain || (domain.includes('.') && host.endsWith(`.${domain}`) && !isAddress(host));
 
-function isBelow(path: string, folder: string): boolean {
+function pathMatches(path: string, folder: string): boolean {
   if (!path.startsWith(folder)) return false;
   return folder.endsWith('/') || path.length === folder.length || '/?'.includes(path[folder.length] as string);
 }
@@ -155,16 +155,16 @@ const isTrustworthy = (origin: string, host: string): boolean =>
  * Adds the jar's cookies for a URL to a list of alternating lowercase header names and values. Returns the same list if
  * there are none. Cookies already in the list take precedence, and all are sent in one header (RFC 6265, 5.4).
  */
-export function withCookies(fields: readonly string[], to: Place, jar: CookieJar, nowMs: number): readonly string[] {
+export function withCookies(fields: readonly string[], to: SplitUrl, jar: CookieJar, nowMs: number): readonly string[] {
   const kept = jar.headerFor(to, nowMs);
   if (kept === undefined) return fields;
   let at = 0;
   while (at < fields.length && fields[at] !== 'cookie') at += 2;
   const own = fields[at + 1];
-  return [...fields.slice(0, at), 'cookie', own === undefined ? kept : joined(own, kept), ...fields.slice(at + 2)];
+  return [...fields.slice(0, at), 'cookie', own === undefined ? kept : mergeCookies(own, kept), ...fields.slice(at + 2)];
 }
 
-function joined(own: string, kept: string): string {
+function mergeCookies(own: string, kept: string): string {
   const nameOf = (cookie: string): string => cookie.slice(0, cookie.indexOf('=')).trim();
   const ownNames = new Set(own.split(';').map(nameOf));
   return [own, ...kept.split('; ').filter((cookie) => !ownNames.has(nameOf(cookie)))].join('; ');

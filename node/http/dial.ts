@@ -3,11 +3,11 @@
 
 import { connect as connectPlainly, isIP, type Socket } from 'node:net';
 import { connect as connectSafely, type TLSSocket } from 'node:tls';
-import type { ForwardProxy, Link } from './link.ts';
-import type { Reading } from './reading.ts';
+import type { ConnectionSettings, ForwardProxy } from './link.ts';
+import type { SocketReader } from './reading.ts';
 
 export interface DialInit {
-  readonly link: Link;
+  readonly link: ConnectionSettings;
   /** The origin to connect to: http(s)://host[:port]. */
   readonly origin: string;
   /** ALPN protocols to offer, in order of preference. */
@@ -16,10 +16,10 @@ export interface DialInit {
   readonly session: Buffer | undefined;
   readonly timeoutMs: number;
   /** Reads TLS data into the shared buffer. If omitted, the socket emits ordinary 'data' events. */
-  readonly reading?: Reading;
+  readonly reading?: SocketReader;
 }
 
-export type Dialled = (error: (Error & { code?: string }) | null, socket: Socket | null) => void;
+export type DialCallback = (error: (Error & { code?: string }) | null, socket: Socket | null) => void;
 
 class DialError extends Error {
   readonly code: string;
@@ -29,51 +29,51 @@ class DialError extends Error {
   }
 }
 
-export function dial({ link, origin, protocols, session, timeoutMs, reading }: DialInit, dialled: Dialled): void {
+export function dial({ link, origin, protocols, session, timeoutMs, reading }: DialInit, callback: DialCallback): void {
   const { hostname, port, protocol } = new URL(origin);
   const isSecure = protocol === 'https:';
   const host = hostname.replace(/^\[|\]$/g, '');
-  const place = { host, port: Number(port || (isSecure ? 443 : 80)) };
+  const address = { host, port: Number(port || (isSecure ? 443 : 80)) };
   let latest: Socket | null = null;
   const timer = setTimeout(() => latest?.destroy(new DialError('ETIMEDOUT', `no connection within ${timeoutMs} ms`)), timeoutMs);
-  const over: Dialled = (error, socket) => {
+  const finish: DialCallback = (error, socket) => {
     clearTimeout(timer);
-    dialled(error, socket);
+    callback(error, socket);
   };
   const secure = (socket: Socket | null): void => {
     const options = {
-      ...(socket === null ? place : { socket, host }),
-      ...safelyTo(link, host),
+      ...(socket === null ? address : { socket, host }),
+      ...tlsOptionsFor(link, host),
       ALPNProtocols: [...protocols],
       ...(session === undefined ? {} : { session }),
       // Node supports `onread` here, but its types do not. It has no effect when an existing socket is passed.
       ...(reading === undefined || socket !== null ? {} : { onread: reading.options() }),
     };
-    const safe = connectSafely(options);
-    latest = safe;
-    whenReady(safe, 'secureConnect', over);
+    const tlsSocket = connectSafely(options);
+    latest = tlsSocket;
+    whenReady(tlsSocket, 'secureConnect', finish);
   };
   if (link.proxy !== null) {
-    latest = openTunnel(link.proxy, link, `${hostname}:${place.port}`, (error, socket) => {
-      if (error !== null || socket === null || !isSecure) over(error, socket);
+    latest = openTunnel(link.proxy, link, `${hostname}:${address.port}`, (error, socket) => {
+      if (error !== null || socket === null || !isSecure) finish(error, socket);
       else secure(socket);
     });
   } else if (isSecure) secure(null);
   else {
-    latest = connectPlainly(place);
-    whenReady(latest, 'connect', over);
+    latest = connectPlainly(address);
+    whenReady(latest, 'connect', finish);
   }
 }
 
 /** Returns the TLS options for connecting to a target. */
-export const safelyTo = (link: Pick<Link, 'isVerified' | 'secureContext' | 'serverName'>, host: string) => ({
+export const tlsOptionsFor = (link: Pick<ConnectionSettings, 'isVerified' | 'secureContext' | 'serverName'>, host: string) => ({
   servername: link.serverName ?? (isIP(host) === 0 ? host : ''),
   secureContext: link.secureContext,
   rejectUnauthorized: link.isVerified,
 });
 
-function whenReady(socket: Socket, event: 'connect' | 'secureConnect', dialled: Dialled): void {
-  const failed = (error: Error): void => dialled(error, null);
+function whenReady(socket: Socket, event: 'connect' | 'secureConnect', callback: DialCallback): void {
+  const failed = (error: Error): void => callback(error, null);
   const closed = (): void => failed(new DialError('ECONNRESET', 'closed while connecting'));
   socket.once('error', failed);
   socket.once('close', closed);
@@ -81,7 +81,7 @@ function whenReady(socket: Socket, event: 'connect' | 'secureConnect', dialled: 
     socket.off('error', failed);
     socket.off('close', closed);
     socket.setNoDelay(true);
-    dialled(null, socket);
+    callback(null, socket);
   });
   // An error is followed by 'close', which must not trigger a second callback.
   socket.once('error', () => socket.off('close', closed));
@@ -92,9 +92,9 @@ const HEAD_BYTES_MAX = 16 * 1024;
 /** `target` is host:port. Destroy the returned socket to abort. */
 export function openTunnel(
   proxy: ForwardProxy,
-  link: Pick<Link, 'isVerified' | 'secureContext'>,
+  link: Pick<ConnectionSettings, 'isVerified' | 'secureContext'>,
   target: string,
-  dialled: Dialled,
+  callback: DialCallback,
 ): Socket {
   const { hostname: host, port, isSecure, authorization } = proxy;
   const socket: Socket | TLSSocket = isSecure
@@ -109,23 +109,23 @@ export function openTunnel(
   whenReady(socket, isSecure ? 'secureConnect' : 'connect', (error) => {
     if (error !== null) {
       error.message = `the proxy ${host}:${port}: ${error.message}`;
-      return dialled(error, null);
+      return callback(error, null);
     }
     const login = authorization === undefined ? '' : `proxy-authorization: ${authorization}\r\n`;
     socket.write(`CONNECT ${target} HTTP/1.1\r\nhost: ${target}\r\n${login}\r\n`);
-    readAnswer(socket, target, dialled);
+    readTunnelResponse(socket, target, callback);
   });
   return socket;
 }
 
-function readAnswer(socket: Socket, target: string, dialled: Dialled): void {
+function readTunnelResponse(socket: Socket, target: string, callback: DialCallback): void {
   let head = Buffer.alloc(0);
   const end = (error: Error | null): void => {
     socket.off('data', take);
     socket.off('error', end);
     socket.off('close', closed);
     if (error !== null) socket.destroy();
-    dialled(error, error === null ? socket : null);
+    callback(error, error === null ? socket : null);
   };
   const refused = (what: string): void => end(new DialError('QUILT_PROXY', `the proxy did not connect to ${target}: ${what}`));
   const closed = (): void => refused('it closed the connection');

@@ -2,11 +2,11 @@
 // credentials are masked. It is computed only after something has failed.
 
 import type { IncomingHttpHeaders } from 'node:http';
-import { clean } from '../base/clean-text.ts';
-import { maskCredentials, secretFieldValues, secretsAmong } from '../base/secrets.ts';
+import { sanitizeLine } from '../base/clean-text.ts';
+import { maskCredentials, secretFieldValues, secretValuesOf } from '../base/secrets.ts';
 import { bodyStart } from './body.ts';
 import { type CookieJar, withCookies } from './cookies.ts';
-import type { HttpAnswer, HttpRequest } from './types.ts';
+import type { HttpRequest, HttpResponse } from './types.ts';
 
 /** How much of a body is kept and searched for credentials. */
 export const EXCERPT_SOURCE_BYTES = 2048;
@@ -27,7 +27,7 @@ function withoutCutSecret(text: string, secrets: readonly string[]): string {
 /** `secrets` are values to mask wherever they appear. */
 export function excerpt(text: string, secrets: readonly string[]): string {
   const source = withoutCutSecret(text.slice(0, EXCERPT_SOURCE_BYTES), secrets);
-  const line = clean(maskCredentials(source, secrets).replace(/\s+/g, ' ').trim());
+  const line = sanitizeLine(maskCredentials(source, secrets).replace(/\s+/g, ' ').trim());
   const start = line.slice(0, EXCERPT_LENGTH_MAX).toWellFormed();
   if (start.split('\ufffd').length - 1 > Math.max(2, start.length / 10)) return '(binary data)';
   return line.length > start.length ? `${start}...` : start;
@@ -57,13 +57,13 @@ export function secretsSent({ path, headers, body }: Pick<HttpRequest, 'path' | 
     const value = headers[index + 1] as string;
     if (name === 'cookie') values.push(...value.split(';').map((pair) => pair.slice(pair.indexOf('=') + 1)));
     else if (name.endsWith('authorization')) values.push(...credentialsIn(value));
-    else named.push(...secretsAmong({ [name]: value }));
+    else named.push(...secretValuesOf({ [name]: value }));
   }
-  return [...named, ...values.flatMap((secret) => secretsAmong({ secret }))];
+  return [...named, ...values.flatMap((secret) => secretValuesOf({ secret }))];
 }
 
 /** The values of the cookies that the jar holds for the request of this response. */
-export const cookieSecrets = (jar: CookieJar | null, { request, endMs }: HttpAnswer): string[] =>
+export const cookieSecrets = (jar: CookieJar | null, { request, endMs }: HttpResponse): string[] =>
   jar === null ? [] : secretsSent({ path: '', headers: withCookies([], request, jar, endMs), body: undefined });
 
 function credentialsIn(authorization: string): string[] {

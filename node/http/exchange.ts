@@ -5,36 +5,36 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Clock } from '../base/clock.ts';
-import { CUT } from '../base/network-cause.ts';
+import { CONNECTION_CUT } from '../base/network-cause.ts';
 import { isStatusIn } from '../plan/option-shapes.ts';
 import { type BodyText, bodyText } from './body.ts';
 import { EXCERPT_SOURCE_BYTES } from './excerpt.ts';
-import type { HttpAnswer, HttpRequest, HttpTerms, RequestEnd, SharedMemory } from './types.ts';
+import type { BodyMemoryBudget, HttpRequest, HttpResponse, HttpSendOptions, RequestEnd } from './types.ts';
 
 /** Maximum body bytes kept. The rest of a longer body is only counted. */
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Sends requests: a single connection or a pool. */
-export interface Wire {
-  dispatch(request: HttpRequest, exchange: Exchange): unknown;
+export interface RequestDispatcher {
+  dispatch(request: HttpRequest, exchange: HttpExchange): unknown;
 }
 
-export interface ExchangeTerms {
+export interface ExchangeOptions {
   readonly nowMs: number;
   readonly dueMs: number;
   readonly deadlineMs: number;
   readonly redirects: number;
-  readonly body: HttpTerms['body'];
-  readonly expect?: HttpTerms['expect'];
-  readonly memory: SharedMemory | null;
+  readonly body: HttpSendOptions['body'];
+  readonly expect?: HttpSendOptions['expect'];
+  readonly memory: BodyMemoryBudget | null;
 }
 
 /** Notified once when the exchange ends. */
 export interface ExchangeOwner {
-  exchangeOver(exchange: Exchange): void;
+  onExchangeEnd(exchange: HttpExchange): void;
 }
 
-export interface Carrier {
+export interface AbortableTransfer {
   abort(error: Error): void;
 }
 
@@ -43,7 +43,7 @@ const noFields = (): IncomingHttpHeaders => ({});
 const noRequest: HttpRequest = { origin: '', path: '', method: '', headers: [], body: undefined };
 
 /** A class, so that thousands of endpoints share its methods. */
-export class Exchange implements HttpAnswer {
+export class HttpExchange implements HttpResponse {
   ended: RequestEnd = 'refused';
   request = noRequest;
   redirects = 0;
@@ -60,23 +60,23 @@ export class Exchange implements HttpAnswer {
   /** Checked by the sweeper. When it passes, the exchange times out, or is interrupted if the endpoint is leaving. */
   deadlineMs = Number.POSITIVE_INFINITY;
   /** Checked by the sweeper. The exchange times out if the response has not started by then. */
-  beginByMs = Number.POSITIVE_INFINITY;
+  firstByteDeadlineMs = Number.POSITIVE_INFINITY;
   isLeaving = false;
   /** True after a timeout or interruption. The connection may still report events, so they are ignored and the exchange is not reused. */
-  isSpent = false;
+  isAbandoned = false;
 
   readonly #clock: Clock;
   readonly #owner: ExchangeOwner;
   /** True during start(). A request that is sent synchronously uses the dispatch time as its send time. */
   #isDispatching = false;
-  #carrier: Carrier | null = null;
+  #carrier: AbortableTransfer | null = null;
   #fields: () => IncomingHttpHeaders = noFields;
   #chunks: Buffer[] = [];
   /** The decoded body, cached on first use. */
   #text: BodyText | null = null;
-  #body: HttpTerms['body'] = 'count';
-  #expect: HttpTerms['expect'];
-  #memory: SharedMemory | null = null;
+  #body: HttpSendOptions['body'] = 'count';
+  #expect: HttpSendOptions['expect'];
+  #memory: BodyMemoryBudget | null = null;
   /** Bytes of the shared memory budget that the chunks use. */
   #bytesKept = 0;
   #isOpen = false;
@@ -90,28 +90,28 @@ export class Exchange implements HttpAnswer {
    * `headers` are the final headers, including cookies. Reading the clock costs one percent of a request, so
    * simultaneous events share one reading.
    */
-  start(wire: Wire, request: HttpRequest, headers: readonly string[], terms: ExchangeTerms): void {
-    this.#begin(request, terms);
+  start(dispatcher: RequestDispatcher, request: HttpRequest, headers: readonly string[], options: ExchangeOptions): void {
+    this.#begin(request, options);
     this.#isOpen = true;
     this.#isDispatching = true;
     try {
-      wire.dispatch(headers === request.headers ? request : { ...request, headers }, this);
+      dispatcher.dispatch(headers === request.headers ? request : { ...request, headers }, this);
     } catch (error) {
       this.error = error as Error;
-      this.#end('failed', terms.nowMs);
+      this.#end('failed', options.nowMs);
     }
     this.#isDispatching = false;
   }
 
   /** Ends the exchange without sending, because the target is not allowed. */
-  refuse(request: HttpRequest, terms: ExchangeTerms): void {
-    this.#begin(request, terms);
+  refuse(request: HttpRequest, options: ExchangeOptions): void {
+    this.#begin(request, options);
     this.#isOpen = true;
-    this.#end('refused', terms.nowMs);
+    this.#end('refused', options.nowMs);
   }
 
-  #begin(request: HttpRequest, { nowMs, dueMs, deadlineMs, redirects, body, expect, memory }: ExchangeTerms): void {
-    this.forgetBody();
+  #begin(request: HttpRequest, { nowMs, dueMs, deadlineMs, redirects, body, expect, memory }: ExchangeOptions): void {
+    this.releaseBody();
     this.#memory = memory;
     this.request = request;
     this.redirects = redirects;
@@ -158,7 +158,7 @@ export class Exchange implements HttpAnswer {
   }
 
   /** Releases the body, because an endpoint's think time can last minutes. */
-  forgetBody(): void {
+  releaseBody(): void {
     if (this.#memory !== null) this.#memory.bytes -= this.#bytesKept;
     this.#bytesKept = 0;
     if (this.#chunks.length > 0) this.#chunks = [];
@@ -173,7 +173,7 @@ export class Exchange implements HttpAnswer {
   /** Ends the exchange from the client side. It cannot be reused, so the endpoint creates a new one. */
   cut(ended: 'timeout' | 'interrupted'): void {
     if (!this.#isOpen) return;
-    this.isSpent = true;
+    this.isAbandoned = true;
     const carrier = this.#carrier;
     this.#end(ended, this.#clock.nowMs());
     carrier?.abort(new Error(ended));
@@ -181,17 +181,17 @@ export class Exchange implements HttpAnswer {
 
   /** Injects the fault `cut`: the exchange fails as if its connection had broken. */
   sever(): void {
-    if (this.#isOpen) this.#giveUp('QUILT_CUT', CUT.example);
+    if (this.#isOpen) this.#abort('QUILT_CUT', CONNECTION_CUT.example);
   }
 
   /** Records that the request is being sent. `carrier` can abort it. */
-  sent(carrier: Carrier): void {
+  sent(carrier: AbortableTransfer): void {
     if (!this.#isOpen) return carrier.abort(new Error('aborted before it was sent'));
     this.#carrier = carrier;
     this.sentMs = this.#isDispatching ? this.dispatchedMs : this.#clock.nowMs();
   }
   begin(status: number, fields: () => IncomingHttpHeaders, atMs = this.#clock.nowMs()): void {
-    if (this.isSpent) return;
+    if (this.isAbandoned) return;
     this.status = status;
     this.#fields = fields;
     this.firstByteMs = atMs;
@@ -199,7 +199,7 @@ export class Exchange implements HttpAnswer {
       this.#body = 'beginning';
   }
   take(bytes: Buffer): void {
-    if (this.isSpent) return;
+    if (this.isAbandoned) return;
     this.leadByte ??= bytes[0];
     this.bodyBytes += bytes.length;
     if (this.#body === 'count') return;
@@ -211,33 +211,33 @@ export class Exchange implements HttpAnswer {
     this.#chunks.push(Buffer.from(bytes.subarray(0, kept)));
   }
 
-  #takeMemory(memory: SharedMemory, bytes: number): boolean {
+  #takeMemory(memory: BodyMemoryBudget, bytes: number): boolean {
     const { bytesMax, bodyBytesMax } = memory;
     if (this.#bytesKept + bytes > bodyBytesMax)
-      return this.#giveUp('UND_ERR_RES_EXCEEDED_MAX_SIZE', `a body of more than ${bodyBytesMax >> 20} MiB`);
+      return this.#abort('UND_ERR_RES_EXCEEDED_MAX_SIZE', `a body of more than ${bodyBytesMax >> 20} MiB`);
     if (memory.bytes + bytes > bytesMax)
-      return this.#giveUp('QUILT_MEMORY', `concurrent downloads already use the limit of ${bytesMax >> 20} MiB for response bodies`);
+      return this.#abort('QUILT_MEMORY', `concurrent downloads already use the limit of ${bytesMax >> 20} MiB for response bodies`);
     memory.bytes += bytes;
     this.#bytesKept += bytes;
     return true;
   }
 
   /** Fails the exchange and aborts the transfer. The error code determines which side is at fault. */
-  #giveUp(code: string, message: string): false {
+  #abort(code: string, message: string): false {
     const carrier = this.#carrier;
-    this.isSpent = true;
+    this.isAbandoned = true;
     this.error = Object.assign(new Error(message), { code });
     this.#end('failed', this.#clock.nowMs());
-    this.forgetBody();
+    this.releaseBody();
     carrier?.abort(this.error);
     return false;
   }
 
   end(atMs = this.#clock.nowMs()): void {
-    if (!this.isSpent) this.#end('answered', atMs);
+    if (!this.isAbandoned) this.#end('answered', atMs);
   }
   fail(error: Error): void {
-    if (this.isSpent) return;
+    if (this.isAbandoned) return;
     this.error = error;
     this.#end('failed', this.#clock.nowMs());
   }
@@ -248,6 +248,6 @@ export class Exchange implements HttpAnswer {
     this.#carrier = null;
     this.ended = ended;
     this.endMs = atMs;
-    this.#owner.exchangeOver(this);
+    this.#owner.onExchangeEnd(this);
   }
 }

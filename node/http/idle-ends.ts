@@ -4,17 +4,17 @@
 // keep-alive timeouts.
 
 /** Margin for servers that sweep idle connections periodically rather than at an exact time. */
-const EARLY = 0.8;
+const TIMEOUT_MARGIN = 0.8;
 
-export class IdleEnds {
+export class IdleTimeouts {
   readonly #longestMs = new Map<string, number>();
 
-  saw(origin: string, idleMs: number): void {
+  recordIdleClose(origin: string, idleMs: number): void {
     this.#longestMs.set(origin, Math.max(idleMs, this.#longestMs.get(origin) ?? 0));
   }
 
   /** Returns true if the server may be closing a connection that has been idle this long. */
-  isDue(origin: string, idleMs: number): boolean {
-    return idleMs >= EARLY * (this.#longestMs.get(origin) ?? Number.POSITIVE_INFINITY);
+  mayHaveExpired(origin: string, idleMs: number): boolean {
+    return idleMs >= TIMEOUT_MARGIN * (this.#longestMs.get(origin) ?? Number.POSITIVE_INFINITY);
   }
 }

@@ -16,7 +16,7 @@ export interface ForwardProxy {
   readonly authorization: string | undefined;
 }
 
-export interface Link {
+export interface ConnectionSettings {
   readonly isVerified: boolean;
   readonly secureContext: SecureContext;
   /** Overrides the URL's host for SNI and certificate verification. */
@@ -26,10 +26,10 @@ export interface Link {
   readonly http2: boolean | 'prior-knowledge';
 }
 
-export function loadLink(
-  { insecureTls = false, tls, proxy, http2 = false }: LinkOptions & { readonly http2?: Link['http2'] | undefined },
+export function loadConnectionSettings(
+  { insecureTls = false, tls, proxy, http2 = false }: LinkOptions & { readonly http2?: ConnectionSettings['http2'] | undefined },
   readFile: FileReader,
-): Link {
+): ConnectionSettings {
   return {
     isVerified: !insecureTls,
     secureContext: createSecureContext(secureOptions(tls, readFile)),
@@ -77,7 +77,7 @@ function proxyOf(written: string): ForwardProxy {
 }
 
 /** Reports TLS files that are missing or invalid. `at` is the key prefix of the options, for messages. */
-export function linkProblems({ tls }: LinkOptions, facts: FileFacts, at = ''): Problem[] {
+export function connectionSettingsProblems({ tls }: LinkOptions, facts: ScenarioFileAccess, at = ''): Problem[] {
   if (tls === undefined) return [];
   const files = (['ca', 'cert', 'key', 'pfx'] as const).flatMap((name) => {
     const path = tls[name];
@@ -94,19 +94,19 @@ export function linkProblems({ tls }: LinkOptions, facts: FileFacts, at = ''): P
   }
 }
 
-export interface FileFacts {
+export interface ScenarioFileAccess {
   readonly fileExists: (path: string) => boolean;
   readonly read: (path: string) => Result<Uint8Array>;
 }
 
-function bytesOf(facts: FileFacts, path: string): Buffer {
+function bytesOf(facts: ScenarioFileAccess, path: string): Buffer {
   const bytes = facts.read(path);
   return Buffer.from(bytes.ok ? bytes.value : []);
 }
 
 export const missingFiles = (
   files: readonly { readonly key: string; readonly path: string }[],
-  facts: Pick<FileFacts, 'fileExists'>,
+  facts: Pick<ScenarioFileAccess, 'fileExists'>,
 ): Problem[] =>
   files
     .filter(({ path }) => !facts.fileExists(path))

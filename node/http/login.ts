@@ -2,11 +2,11 @@
 // request is repeated with credentials after a 401, and later requests send them preemptively, as browsers do.
 
 import type { AuthOptions } from '../plan/call-shape.ts';
-import { compileTemplate, joinTemplates, type Template, type Values } from '../plan/template.ts';
-import { createDigestClient, type DigestClient, strongestOf } from '../wire/sip/digest.ts';
+import { compileTemplate, joinTemplates, type Template, type TemplateValues } from '../plan/template.ts';
+import { createDigestClient, type DigestClient, strongestChallengeOf } from '../wire/sip/digest.ts';
 import { formatCredentials } from '../wire/sip/digest-text.ts';
 import { bodyBuffer } from './bodies.ts';
-import type { HttpAnswer, HttpRequest } from './types.ts';
+import type { HttpRequest, HttpResponse } from './types.ts';
 
 export interface DigestLogin {
   readonly user: Template;
@@ -36,12 +36,12 @@ function digestChallenges(field: string | string[] | undefined): string[] {
 }
 
 /** One endpoint's Digest state for the servers that have challenged it. */
-export class Digests {
+export class DigestAuthenticator {
   /** Keyed by origin. */
   readonly #known = new Map<string, DigestClient>();
 
   /** Returns the request with credentials added, if its origin has sent a challenge. */
-  signed(request: HttpRequest): HttpRequest {
+  authorize(request: HttpRequest): HttpRequest {
     const client = this.#known.get(request.origin);
     if (client === undefined) return request;
     const credentials = client.authorize(request.method, request.path, bodyBuffer(request.body));
@@ -51,14 +51,21 @@ export class Digests {
   }
 
   /** Handles a 401 and returns true if the request should be retried. `isSecond` means that credentials were just rejected. */
-  learn(login: DigestLogin, answer: HttpAnswer, isSecond: boolean, values: Values, captured: Values, cnonce: string): boolean {
-    const challenge = strongestOf(digestChallenges(answer.headers['www-authenticate']));
+  handleChallenge(
+    login: DigestLogin,
+    response: HttpResponse,
+    isSecond: boolean,
+    values: TemplateValues,
+    captured: TemplateValues,
+    cnonce: string,
+  ): boolean {
+    const challenge = strongestChallengeOf(digestChallenges(response.headers['www-authenticate']));
     const username = login.user.render(values, captured);
     const password = login.password.render(values, captured);
     if (challenge === null || username === undefined || password === undefined) return false;
     // A stale nonce does not mean that the password is wrong.
     if (isSecond && !challenge.isStale) return false;
-    this.#known.set(answer.request.origin, createDigestClient({ challenge, username, password, cnonce }));
+    this.#known.set(response.request.origin, createDigestClient({ challenge, username, password, cnonce }));
     return true;
   }
 }

@@ -6,7 +6,7 @@ import type { OnReadOpts, Socket } from 'node:net';
 /** Filled by one socket at a time. */
 const shared = Buffer.allocUnsafe(64 * 1024);
 
-export class Reading {
+export class SocketReader {
   readonly #buffer: Buffer;
   #isUsed = false;
   #listener: ((bytes: Buffer) => void) | null = null;

@@ -5,9 +5,9 @@ import type { Socket } from 'node:net';
 import type { Clock } from '../base/clock.ts';
 
 /** Maximum size of one read on a throttled link. */
-export const SLOW_READ_BYTES = 8 * 1024;
+export const THROTTLED_READ_BYTES = 8 * 1024;
 
-export class SlowLine {
+export class ReadThrottle {
   readonly #clock: Clock;
   readonly #bps: number;
   #freeMs = 0;
@@ -18,7 +18,7 @@ export class SlowLine {
   }
 
   /** Accounts for bytes that were read, and pauses the socket until the link would have delivered them. */
-  carry(socket: Socket, bytes: number): void {
+  consume(socket: Socket, bytes: number): void {
     const nowMs = this.#clock.nowMs();
     this.#freeMs = Math.max(nowMs, this.#freeMs) + (8000 * bytes) / this.#bps;
     if (this.#freeMs - nowMs < 1) return;

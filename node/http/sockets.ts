@@ -5,37 +5,37 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../base/clock.ts';
 import type { Recorder } from '../report/stats-types.ts';
-import { type DialInit, type Dialled, dial } from './dial.ts';
-import { IdleEnds } from './idle-ends.ts';
-import type { Link } from './link.ts';
+import { type DialCallback, type DialInit, dial } from './dial.ts';
+import { IdleTimeouts } from './idle-ends.ts';
+import type { ConnectionSettings } from './link.ts';
 
-export interface Sockets {
-  readonly link: Link;
+export interface HttpSockets {
+  readonly link: ConnectionSettings;
   /** Opens a connection. Plain HTTP/1.1 connections use a cheaper path in the HTTP/1.1 client instead. */
-  readonly dial: (target: Pick<DialInit, 'origin' | 'protocols' | 'session' | 'reading'>, dialled: Dialled) => void;
+  readonly dial: (target: Pick<DialInit, 'origin' | 'protocols' | 'session' | 'reading'>, callback: DialCallback) => void;
   /** Starts tracking a connection that was opened elsewhere, and records its connect time. */
   readonly adopt: (socket: Socket, tookMs: number) => void;
   /** Counts a request that was retried because its connection had already been closed. */
   readonly countResent: () => void;
-  readonly idleEnds: IdleEnds;
+  readonly idleTimeouts: IdleTimeouts;
   /** Records the bytes transferred on all sockets since the last call. */
   readonly countBytes: () => void;
   readonly destroyAll: () => void;
 }
 
 /** The metric series of connections. */
-export interface SocketFigures {
+export interface SocketMetrics {
   readonly bytesSent: ReturnType<Recorder['counter']>;
   readonly bytesReceived: ReturnType<Recorder['counter']>;
   readonly connecting: ReturnType<Recorder['trend']>;
   readonly resent: ReturnType<Recorder['counter']>;
 }
 
-export interface SocketsInit {
-  readonly figures: SocketFigures | null;
+export interface HttpSocketsInit {
+  readonly figures: SocketMetrics | null;
   readonly clock: Clock;
   readonly connectTimeoutMs: number;
-  readonly link: Link;
+  readonly link: ConnectionSettings;
 }
 
 interface Counted {
@@ -44,7 +44,7 @@ interface Counted {
   received: number;
 }
 
-export function createSockets({ figures, clock, connectTimeoutMs: timeoutMs, link }: SocketsInit): Sockets {
+export function createHttpSockets({ figures, clock, connectTimeoutMs: timeoutMs, link }: HttpSocketsInit): HttpSockets {
   const open = new Set<Counted>();
 
   const count = (counted: Counted): void => {
@@ -67,12 +67,12 @@ export function createSockets({ figures, clock, connectTimeoutMs: timeoutMs, lin
     link,
     adopt,
     countResent: () => figures?.resent.add(1),
-    idleEnds: new IdleEnds(),
-    dial({ origin, protocols, session, reading }, dialled) {
+    idleTimeouts: new IdleTimeouts(),
+    dial({ origin, protocols, session, reading }, callback) {
       const startedMs = clock.nowMs();
       dial({ link, timeoutMs, origin, protocols, session, reading }, (error, socket) => {
         if (socket !== null) adopt(socket, clock.nowMs() - startedMs);
-        dialled(error, socket);
+        callback(error, socket);
       });
     },
     countBytes() {

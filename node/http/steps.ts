@@ -4,18 +4,18 @@
 
 import type { Clock } from '../base/clock.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
-import { drawThinkMs, type Think } from '../plan/option-shapes.ts';
-import type { Call } from './call.ts';
-import type { Caller } from './caller.ts';
+import { drawThinkMs, type ThinkTime } from '../plan/option-shapes.ts';
+import type { CompiledRequest } from './call.ts';
+import type { HttpSession } from './caller.ts';
 
-export interface Step {
-  readonly call: Call;
-  readonly think: Think | undefined;
+export interface RequestStep {
+  readonly call: CompiledRequest;
+  readonly think: ThinkTime | undefined;
   readonly repeat: number;
 }
 
-export interface StepsInit {
-  readonly caller: Caller;
+export interface RequestStepsInit {
+  readonly caller: HttpSession;
   readonly clock: Clock;
   readonly context: Pick<EndpointContext, 'signal' | 'rng'>;
   /** Scheduled start of the first request. */
@@ -24,23 +24,26 @@ export interface StepsInit {
    * `before` steps end when the endpoint is asked to leave. `after` steps are part of leaving, so only their think
    * times are skipped, unless the reason is 'now'.
    */
-  readonly place: 'before' | 'after';
+  readonly phase: 'before' | 'after';
 }
 
 /**
  * Returns when the next action is due, or null if a request failed or the sequence was aborted. A failure has already
  * been reported to the endpoint's context.
  */
-export async function performSteps(steps: readonly Step[], { caller, clock, context, dueMs, place }: StepsInit): Promise<number | null> {
+export async function performRequestSteps(
+  steps: readonly RequestStep[],
+  { caller, clock, context, dueMs, phase }: RequestStepsInit,
+): Promise<number | null> {
   const { signal, rng } = context;
-  const isOver = (): boolean => signal.aborted && (place === 'before' || signal.reason === 'now');
+  const isOver = (): boolean => signal.aborted && (phase === 'before' || signal.reason === 'now');
   let nextMs = dueMs;
   for (const { call, think, repeat } of steps) {
     for (let round = 0; round < repeat; round++) {
       await clock.until(nextMs, signal);
       if (isOver()) return null;
       if ((await caller.perform(call, Math.min(nextMs, clock.nowMs()))) !== 'ok') return null;
-      nextMs = caller.overMs + (think === undefined ? 0 : drawThinkMs(think, rng.float));
+      nextMs = caller.lastEndMs + (think === undefined ? 0 : drawThinkMs(think, rng.float));
     }
   }
   return nextMs;

@@ -3,11 +3,11 @@
 // one.
 
 import type { Clock } from '../base/clock.ts';
-import type { Exchange } from './exchange.ts';
+import type { HttpExchange } from './exchange.ts';
 
-export interface Sweeper {
-  readonly add: (exchange: Exchange) => void;
-  readonly remove: (exchange: Exchange) => void;
+export interface DeadlineSweeper {
+  readonly add: (exchange: HttpExchange) => void;
+  readonly remove: (exchange: HttpExchange) => void;
   readonly close: () => void;
 }
 
@@ -15,8 +15,8 @@ const PERIOD_MS = 50;
 /** Number of idle periods after which the timer stops. */
 const IDLE_PERIODS_MAX = 20;
 
-export function createSweeper(clock: Clock): Sweeper {
-  const inFlight = new Set<Exchange>();
+export function createDeadlineSweeper(clock: Clock): DeadlineSweeper {
+  const inFlight = new Set<HttpExchange>();
   let timer: NodeJS.Timeout | null = null;
   let idlePeriods = 0;
 
@@ -28,7 +28,7 @@ export function createSweeper(clock: Clock): Sweeper {
     const nowMs = clock.nowMs();
     for (const exchange of inFlight) {
       if (exchange.deadlineMs <= nowMs) exchange.cut(exchange.isLeaving ? 'interrupted' : 'timeout');
-      else if (exchange.status === 0 && exchange.beginByMs <= nowMs) exchange.cut('timeout');
+      else if (exchange.status === 0 && exchange.firstByteDeadlineMs <= nowMs) exchange.cut('timeout');
     }
     idlePeriods = inFlight.size === 0 ? idlePeriods + 1 : 0;
     if (idlePeriods > IDLE_PERIODS_MAX) stop();

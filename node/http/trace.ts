@@ -2,7 +2,7 @@
 
 import { type IncomingHttpHeaders, STATUS_CODES } from 'node:http';
 import type { Trace, TraceHeader } from '../base/trace.ts';
-import type { Exchange } from './exchange.ts';
+import type { HttpExchange } from './exchange.ts';
 import type { HttpRequest } from './types.ts';
 
 /** `fields` holds alternating names and values. */
@@ -31,7 +31,7 @@ const isEncoded = (headers: IncomingHttpHeaders): boolean =>
   headers['content-encoding'] !== undefined || /charset=/i.test(headers['content-type'] ?? '');
 
 /** Traces the part of the response that arrived, and then the reason if it is incomplete. */
-export function traceResponse(trace: Trace, exchange: Exchange): void {
+export function traceResponse(trace: Trace, exchange: HttpExchange): void {
   const { ended, status, request, dispatchedMs, sentMs, firstByteMs, endMs } = exchange;
   const state = (text: string): void => trace({ kind: 'state', protocol: 'http', text });
   const target = `${request.method} ${request.origin}${request.path}`;

@@ -3,27 +3,27 @@
 
 import type { Clock } from '../base/clock.ts';
 import type { Trace } from '../base/trace.ts';
-import { type Connections, type ConnectionsOptions, createConnections } from './connections.ts';
-import type { Link } from './link.ts';
-import { createSockets, type SocketFigures } from './sockets.ts';
-import { createSweeper, type Sweeper } from './sweeper.ts';
+import { createHttpConnections, type HttpConnections, type HttpConnectionsOptions } from './connections.ts';
+import type { ConnectionSettings } from './link.ts';
+import { createHttpSockets, type SocketMetrics } from './sockets.ts';
+import { createDeadlineSweeper, type DeadlineSweeper } from './sweeper.ts';
 
-export interface TransportInit extends ConnectionsOptions {
+export interface HttpTransportInit extends HttpConnectionsOptions {
   readonly clock: Clock;
   /** Throws if the manifest does not list the URL's host. */
   readonly admitTarget: (url: string) => void;
   /** The longest request timeout, which also limits a connection attempt. */
   readonly timeoutMs: number;
-  readonly link: Link;
+  readonly link: ConnectionSettings;
   /** Null if connection metrics are not recorded. */
-  readonly figures: SocketFigures | null;
+  readonly figures: SocketMetrics | null;
   readonly trace?: Trace | undefined;
 }
 
-export interface Transport {
+export interface HttpTransport {
   readonly clock: Clock;
-  readonly connections: Connections;
-  readonly sweeper: Sweeper;
+  readonly connections: HttpConnections;
+  readonly sweeper: DeadlineSweeper;
   readonly trace?: Trace | undefined;
   readonly isAdmitted: (origin: string) => boolean;
   /** Updates the byte counters. */
@@ -36,16 +36,16 @@ const CONNECT_TIMEOUT_MS_MAX = 60_000;
 /** Limits the cache if a target keeps redirecting to new hosts. */
 const ORIGINS_MAX = 1000;
 
-export function createTransport(init: TransportInit): Transport {
+export function createHttpTransport(init: HttpTransportInit): HttpTransport {
   const { clock, admitTarget, timeoutMs, link, figures } = init;
-  const sockets = createSockets({
+  const sockets = createHttpSockets({
     figures,
     clock,
     connectTimeoutMs: Math.min(CONNECT_TIMEOUT_MS_MAX, timeoutMs),
     link,
   });
-  const connections = createConnections(init, sockets, clock.nowMs);
-  const sweeper = createSweeper(clock);
+  const connections = createHttpConnections(init, sockets, clock.nowMs);
+  const sweeper = createDeadlineSweeper(clock);
   const admitted = new Map<string, boolean>();
   const isListed = (origin: string): boolean => {
     try {

@@ -5,7 +5,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { StatusRange } from '../plan/option-shapes.ts';
 
 /** A URL split into the origin, by which connections are pooled, and the request target. Created by url.ts. */
-export interface Place {
+export interface SplitUrl {
   /** scheme://host[:port] */
   readonly origin: string;
   /** Path and query, percent-encoded. */
@@ -15,14 +15,14 @@ export interface Place {
 /** A list of buffers is sent in order without copying, so that all endpoints can share a file. */
 export type RequestBody = string | Buffer | readonly Buffer[];
 
-export interface HttpRequest extends Place {
+export interface HttpRequest extends SplitUrl {
   readonly method: string;
   /** Alternating lowercase names and values. `host` and `content-length` are added automatically. */
   readonly headers: readonly string[];
   readonly body: RequestBody | undefined;
 }
 
-export interface HttpTerms {
+export interface HttpSendOptions {
   /** Timeout for each request, from its scheduled start to the end of its response. */
   readonly timeoutMs: number;
   /** Timeout from the scheduled start to the first byte of the response. */
@@ -34,10 +34,10 @@ export interface HttpTerms {
   /** Expected statuses. For any other status, the beginning of the body is kept even with `count`. Default: all below 400. */
   readonly expect?: readonly StatusRange[];
   /** A memory budget for the bodies of many endpoints. Omit it if the bodies are small or few. */
-  readonly memory?: SharedMemory;
+  readonly memory?: BodyMemoryBudget;
 }
 
-export interface SharedMemory {
+export interface BodyMemoryBudget {
   bytes: number;
   /** Limit for all bodies together. */
   readonly bytesMax: number;
@@ -49,7 +49,7 @@ export interface SharedMemory {
 export type RequestEnd = 'answered' | 'failed' | 'timeout' | 'interrupted' | 'refused';
 
 /** The result of a request, whether or not a response arrived. Valid until the same client's next request. */
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly ended: RequestEnd;
   /** The request, without the cookies from the jar. After redirects, the last request. */
   readonly request: HttpRequest;
@@ -89,5 +89,5 @@ export type Redirection = 'none' | 'followed' | 'too-many';
 /** Notified of every request, including each redirect. */
 export interface RequestObserver {
   /** Not called for a request that the target allowlist refused. */
-  requestOver(answer: HttpAnswer, redirection: Redirection): void;
+  onRequestEnd(response: HttpResponse, redirection: Redirection): void;
 }

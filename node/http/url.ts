@@ -1,31 +1,31 @@
 // Splits a URL into its origin and request target. `new URL` takes one or two microseconds, a tenth of the cost of a
 // request, so simple URLs are split by hand and only unusual ones go to the full parser.
 
-import type { Place } from './types.ts';
+import type { SplitUrl } from './types.ts';
 
 /** Matches URLs that a browser would not normalize. */
 const PLAIN = /^https?:\/\/[a-z0-9.:[\]-]+(\/[!$-&(-;=?-[\]_a-z|~]*)?$/;
 
 /** Returns undefined if the text is not an http(s) URL. */
-export function splitUrl(url: string): Place | undefined {
+export function splitUrl(url: string): SplitUrl | undefined {
   if (!PLAIN.test(url) || url.includes('/.')) return splitUnusual(url);
   const slash = url.indexOf('/', url.indexOf('://') + 3);
   return slash === -1 ? { origin: url, path: '/' } : { origin: url.slice(0, slash), path: url.slice(slash) };
 }
 
-function splitUnusual(url: string): Place | undefined {
+function splitUnusual(url: string): SplitUrl | undefined {
   const parsed = URL.parse(url);
   if (parsed === null || (parsed.protocol !== 'http:' && parsed.protocol !== 'https:')) return undefined;
   return { origin: parsed.origin, path: parsed.pathname + parsed.search };
 }
 
 /** Adds Basic authentication from the userinfo of a URL (`http://ann:secret@host/`), unless an Authorization header is present. */
-export function withLogin(fields: readonly string[] | undefined, url: string | undefined): readonly string[] | undefined {
-  const login = url === undefined || fields === undefined || fields.includes('authorization') ? undefined : loginIn(url);
+export function withUrlCredentials(fields: readonly string[] | undefined, url: string | undefined): readonly string[] | undefined {
+  const login = url === undefined || fields === undefined || fields.includes('authorization') ? undefined : basicAuthOf(url);
   return fields === undefined || login === undefined ? fields : [...fields, 'authorization', login];
 }
 
-function loginIn(url: string): string | undefined {
+function basicAuthOf(url: string): string | undefined {
   if (!/^https?:\/\/[^/?#]*@/i.test(url)) return undefined;
   const parsed = URL.parse(url);
   if (parsed === null) return undefined;
@@ -41,7 +41,7 @@ function decoded(part: string): string {
 }
 
 /** Resolves a Location header, or a reference in a body, against the URL of the request. */
-export function resolveLocation(from: Place, location: string): Place | undefined {
+export function resolveLocation(from: SplitUrl, location: string): SplitUrl | undefined {
   const target = URL.parse(location, from.origin + from.path);
   return target === null ? undefined : splitUnusual(target.href);
 }

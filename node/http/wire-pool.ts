@@ -2,39 +2,39 @@
 // opens a new one if the pool is below its limit, or waits in a queue.
 
 import type { Socket } from 'node:net';
-import type { Exchange, Wire } from './exchange.ts';
-import type { Reading } from './reading.ts';
+import type { HttpExchange, RequestDispatcher } from './exchange.ts';
+import type { SocketReader } from './reading.ts';
 import type { HttpRequest } from './types.ts';
-import { WireClient, type WireInit } from './wire.ts';
+import { Http1Client, type Http1ClientInit } from './wire.ts';
 
-interface Waiting {
+interface QueuedRequest {
   readonly request: HttpRequest;
-  readonly exchange: Exchange;
+  readonly exchange: HttpExchange;
 }
 
-export class WirePool implements Wire {
-  readonly #init: Omit<WireInit, 'onFree'>;
+export class Http1Pool implements RequestDispatcher {
+  readonly #init: Omit<Http1ClientInit, 'onFree'>;
   readonly #connectionsMax: number;
-  readonly #all: WireClient[] = [];
-  readonly #free: WireClient[] = [];
+  readonly #all: Http1Client[] = [];
+  readonly #free: Http1Client[] = [];
   /** FIFO queue. The entries before `#first` have been served. */
-  #waiting: Waiting[] = [];
+  #waiting: QueuedRequest[] = [];
   #first = 0;
 
-  constructor(init: Omit<WireInit, 'onFree'>, connectionsMax: number) {
+  constructor(init: Omit<Http1ClientInit, 'onFree'>, connectionsMax: number) {
     this.#init = init;
     this.#connectionsMax = connectionsMax;
   }
 
-  dispatch(request: HttpRequest, exchange: Exchange): void {
-    const client = this.#free.pop() ?? this.#another();
+  dispatch(request: HttpRequest, exchange: HttpExchange): void {
+    const client = this.#free.pop() ?? this.#createClient();
     if (client === undefined) this.#waiting.push({ request, exchange });
     else client.dispatch(request, exchange);
   }
 
   /** Adopts an established connection that has not been used yet. */
-  take(socket: Socket, reading: Reading): void {
-    const client = this.#another();
+  take(socket: Socket, reading: SocketReader): void {
+    const client = this.#createClient();
     if (client === undefined) return void socket.destroy();
     client.take(socket, reading);
     this.#free.push(client);
@@ -46,22 +46,22 @@ export class WirePool implements Wire {
     for (const client of this.#all) client.destroy();
   }
 
-  #another(): WireClient | undefined {
+  #createClient(): Http1Client | undefined {
     if (this.#all.length >= this.#connectionsMax) return undefined;
-    const client = new WireClient({ ...this.#init, onFree: (free) => this.#next(free) });
+    const client = new Http1Client({ ...this.#init, onFree: (free) => this.#next(free) });
     this.#all.push(client);
     return client;
   }
 
-  #next(client: WireClient): void {
+  #next(client: Http1Client): void {
     while (this.#first < this.#waiting.length) {
-      const { request, exchange } = this.#waiting[this.#first++] as Waiting;
+      const { request, exchange } = this.#waiting[this.#first++] as QueuedRequest;
       if (this.#first * 2 > this.#waiting.length) {
         this.#waiting = this.#waiting.slice(this.#first);
         this.#first = 0;
       }
       // Skip requests that timed out or were interrupted while queued.
-      if (!exchange.isSpent) return client.dispatch(request, exchange);
+      if (!exchange.isAbandoned) return client.dispatch(request, exchange);
     }
     this.#free.push(client);
   }

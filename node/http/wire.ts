@@ -4,13 +4,13 @@
 // received, because that would execute it twice and hide the failure.
 
 import { connect, type Socket } from 'node:net';
-import { AnswerParser, requestHead, unsendableField } from '../wire/http1.ts';
+import { ResponseParser, requestHead, unsendableField } from '../wire/http1.ts';
 import { bodyBytes } from './bodies.ts';
-import type { Carrier, Exchange, Wire } from './exchange.ts';
+import type { AbortableTransfer, HttpExchange, RequestDispatcher } from './exchange.ts';
 import type { ForwardProxy } from './link.ts';
-import { Reading } from './reading.ts';
-import { SLOW_READ_BYTES, type SlowLine } from './slow-line.ts';
-import type { Sockets } from './sockets.ts';
+import { SocketReader } from './reading.ts';
+import { type ReadThrottle, THROTTLED_READ_BYTES } from './slow-line.ts';
+import type { HttpSockets } from './sockets.ts';
 import type { HttpRequest } from './types.ts';
 
 /** An idle connection is reused up to this age, and up to one second before the server's announced keep-alive timeout. */
@@ -21,20 +21,20 @@ const LATE_MS_MAX = 10;
 /** Idempotent methods (RFC 9110, 9.2.2). */
 const IDEMPOTENT: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE']);
 /** An empty line, which servers ignore before a request (RFC 9112, 2.2). */
-const NOTHING = '\r\n';
+const PROBE = '\r\n';
 
-export interface WireInit {
+export interface Http1ClientInit {
   readonly origin: string;
-  readonly sockets: Sockets;
+  readonly sockets: HttpSockets;
   readonly nowMs: () => number;
   /** If false, each request uses a new connection. */
   readonly keepAlive: boolean;
-  readonly line: SlowLine | null;
+  readonly line: ReadThrottle | null;
   /** Called when the client can take another request. */
-  readonly onFree?: (client: WireClient) => void;
+  readonly onFree?: (client: Http1Client) => void;
 }
 
-export class Failure extends Error {
+export class HttpClientError extends Error {
   readonly code: string;
   constructor(code: string, message: string) {
     super(message);
@@ -49,35 +49,35 @@ interface KnownHead {
   readonly head: string;
 }
 
-export class WireClient implements Wire, Carrier {
-  readonly #init: WireInit;
+export class Http1Client implements RequestDispatcher, AbortableTransfer {
+  readonly #init: Http1ClientInit;
   readonly #host: string;
   /** Prefix of the request target. A forward proxy needs the absolute form. */
   readonly #prefix: string;
-  readonly #parser: AnswerParser;
+  readonly #parser: ResponseParser;
   #socket: Socket | null = null;
-  #exchange: Exchange | null = null;
+  #exchange: HttpExchange | null = null;
   /** The request that has been sent, or will be once the connection is open. */
   #request: HttpRequest | null = null;
   #head = '';
   /** True if the connection has completed a response before. */
   #isUsed = false;
   /** True once any bytes have been received for this request. */
-  #isHeard = false;
+  #hasReceived = false;
   #known: KnownHead | null = null;
   #idleSinceMs = 0;
   #readMs = 0;
   #idleMsMax = IDLE_MS_MAX;
   /** Connect time, used as an estimate of the round-trip time. */
-  #tripMs = 0;
+  #connectMs = 0;
   /** TLS session, for resumption. */
   #session: Buffer | undefined;
 
-  constructor(init: WireInit) {
+  constructor(init: Http1ClientInit) {
     this.#init = init;
     this.#host = init.origin.slice(init.origin.indexOf('://') + 3);
     this.#prefix = this.#proxy === null ? '' : init.origin;
-    this.#parser = new AnswerParser({
+    this.#parser = new ResponseParser({
       onHead: (status, fields) => {
         this.#idleMsMax = Math.min(IDLE_MS_MAX, fields.idleMsMax - IDLE_MARGIN_MS);
         this.#exchange?.begin(status, fields.all, this.#readMs);
@@ -94,10 +94,10 @@ export class WireClient implements Wire, Carrier {
     return proxy?.isSecure === false && this.#init.origin.startsWith('http:') ? proxy : null;
   }
 
-  dispatch(request: HttpRequest, exchange: Exchange): void {
+  dispatch(request: HttpRequest, exchange: HttpExchange): void {
     const head = this.#headOf(request);
     if (head === null) {
-      exchange.fail(unsendable(request));
+      exchange.fail(unsendableRequestError(request));
       return this.#init.onFree?.(this);
     }
     this.#exchange = exchange;
@@ -144,7 +144,7 @@ export class WireClient implements Wire, Carrier {
     if (exchange === null || request === null) return;
     const head = this.#head;
     const { method, body } = request;
-    this.#isHeard = false;
+    this.#hasReceived = false;
     exchange.sent(this);
     // The endpoint had already abandoned the request, which closed this connection.
     if (this.#exchange !== exchange) return;
@@ -154,7 +154,7 @@ export class WireClient implements Wire, Carrier {
       socket.cork();
       socket.write(head, 'latin1');
       if (typeof body === 'string' || Buffer.isBuffer(body)) socket.write(body);
-      else for (const piece of body) socket.write(piece);
+      else for (const chunk of body) socket.write(chunk);
       socket.uncork();
     }
   }
@@ -171,10 +171,10 @@ export class WireClient implements Wire, Carrier {
     const reading = this.#reading();
     const socket = connect({ host, port, noDelay: true, onread: reading.options() });
     this.#listen(socket, reading);
-    this.#hold(socket);
+    this.#attach(socket);
     socket.once('connect', () => {
-      this.#tripMs = this.#init.nowMs() - startedMs;
-      this.#init.sockets.adopt(socket, this.#tripMs);
+      this.#connectMs = this.#init.nowMs() - startedMs;
+      this.#init.sockets.adopt(socket, this.#connectMs);
       if (this.#socket === socket) this.#send(socket);
     });
   }
@@ -187,16 +187,16 @@ export class WireClient implements Wire, Carrier {
     this.#init.sockets.dial(target, (error, socket) => {
       // The request was abandoned in the meantime, and another connection may already be opening.
       if (this.#exchange !== exchange || this.#socket !== null) return void socket?.destroy();
-      if (error !== null || socket === null) return this.#fail(error ?? new Failure('ECONNRESET', 'no connection'));
-      this.#tripMs = this.#init.nowMs() - startedMs;
+      if (error !== null || socket === null) return this.#fail(error ?? new HttpClientError('ECONNRESET', 'no connection'));
+      this.#connectMs = this.#init.nowMs() - startedMs;
       this.take(socket, reading);
       this.#send(socket);
     });
   }
 
   /** Adopts an established connection that has not been used yet. */
-  take(socket: Socket, reading: Reading): void {
-    this.#hold(socket);
+  take(socket: Socket, reading: SocketReader): void {
+    this.#attach(socket);
     this.#isUsed = false;
     this.#idleSinceMs = this.#init.nowMs();
     socket.on('session', (session: Buffer) => {
@@ -206,18 +206,18 @@ export class WireClient implements Wire, Carrier {
   }
 
   /** A throttled link uses smaller reads, so that data does not arrive in bursts. */
-  #reading(): Reading {
-    return new Reading(this.#init.line === null ? undefined : SLOW_READ_BYTES);
+  #reading(): SocketReader {
+    return new SocketReader(this.#init.line === null ? undefined : THROTTLED_READ_BYTES);
   }
 
-  #listen(socket: Socket, reading: Reading): void {
+  #listen(socket: Socket, reading: SocketReader): void {
     reading.listen(socket, (bytes) => {
       if (this.#socket === socket) this.#read(bytes);
-      this.#init.line?.carry(socket, bytes.length);
+      this.#init.line?.consume(socket, bytes.length);
     });
   }
 
-  #hold(socket: Socket): void {
+  #attach(socket: Socket): void {
     this.#socket = socket;
     // Keep the socket writable after the server's FIN, so that it can be probed.
     socket.allowHalfOpen = true;
@@ -227,10 +227,10 @@ export class WireClient implements Wire, Carrier {
   }
 
   #read(bytes: Buffer): void {
-    this.#isHeard = true;
+    this.#hasReceived = true;
     this.#readMs = this.#init.nowMs();
     const problem = this.#parser.feed(bytes);
-    if (problem !== null) this.#fail(new Failure('HPE_GARBAGE', problem));
+    if (problem !== null) this.#fail(new HttpClientError('HPE_GARBAGE', problem));
   }
 
   #closed(socket: Socket): void {
@@ -238,8 +238,8 @@ export class WireClient implements Wire, Carrier {
     const exchange = this.#exchange;
     const problem = exchange === null ? null : this.#parser.finish();
     if (exchange === null || problem === null) return this.#lost(socket, null);
-    const error = new Failure('ECONNRESET', problem);
-    if (this.#isUsed && !this.#isHeard && !this.#isMissed(exchange, error.code)) this.#askWhenClosed(socket, exchange, error);
+    const error = new HttpClientError('ECONNRESET', problem);
+    if (this.#isUsed && !this.#hasReceived && !this.#wasIdleClose(exchange, error.code)) this.#probeAfterClose(socket, exchange, error);
     else this.#fail(error);
   }
 
@@ -247,28 +247,28 @@ export class WireClient implements Wire, Carrier {
    * Probes whether the server closed before the request arrived. In that case its host responds with a TCP reset, and
    * this write fails. If the write succeeds, the server received the request before it closed.
    */
-  #askWhenClosed(socket: Socket, { sentMs }: Exchange, error: Failure): void {
-    const ask = (): void => {
-      if (this.#socket === socket) socket.write(NOTHING, (reset) => this.#lost(socket, reset ?? error));
+  #probeAfterClose(socket: Socket, { sentMs }: HttpExchange, error: HttpClientError): void {
+    const probe = (): void => {
+      if (this.#socket === socket) socket.write(PROBE, (reset) => this.#lost(socket, reset ?? error));
     };
-    const waitMs = sentMs + this.#missedMsMax - this.#init.nowMs();
-    if (waitMs > 0) setTimeout(ask, waitMs);
-    else ask();
+    const waitMs = sentMs + this.#closeRaceMsMax - this.#init.nowMs();
+    if (waitMs > 0) setTimeout(probe, waitMs);
+    else probe();
   }
 
   #lost(socket: Socket, error: Error | null): void {
     if (this.#socket !== socket) return;
     const { origin, sockets, nowMs } = this.#init;
-    if (this.#exchange === null && this.#isUsed) sockets.idleEnds.saw(origin, nowMs() - this.#idleSinceMs);
+    if (this.#exchange === null && this.#isUsed) sockets.idleTimeouts.recordIdleClose(origin, nowMs() - this.#idleSinceMs);
     if (error !== null) this.#fail(error);
     else this.#drop();
   }
 
   #fail(error: Error & { readonly code?: string }): void {
     const exchange = this.#exchange;
-    const isMissed = exchange !== null && this.#isMissed(exchange, error.code);
+    const wasIdleClose = exchange !== null && this.#wasIdleClose(exchange, error.code);
     this.#drop();
-    if (isMissed) {
+    if (wasIdleClose) {
       this.#init.sockets.countResent();
       return this.#connect();
     }
@@ -278,20 +278,22 @@ export class WireClient implements Wire, Carrier {
   }
 
   /** Returns true if the server closed the connection before it could have received the whole request. */
-  #isMissed({ sentMs, request }: Exchange, code: string | undefined): boolean {
-    if (!this.#isUsed || this.#isHeard) return false;
+  #wasIdleClose({ sentMs, request }: HttpExchange, code: string | undefined): boolean {
+    if (!this.#isUsed || this.#hasReceived) return false;
     const { origin, sockets, nowMs } = this.#init;
     const idleMs = sentMs - this.#idleSinceMs;
     if (code === 'EPIPE') {
-      sockets.idleEnds.saw(origin, idleMs);
+      sockets.idleTimeouts.recordIdleClose(origin, idleMs);
       return true;
     }
     // Other errors are ambiguous. They count as an idle close only if the server's keep-alive timeout was due.
-    return IDEMPOTENT.has(request.method) && nowMs() - sentMs <= this.#missedMsMax && sockets.idleEnds.isDue(origin, idleMs);
+    return (
+      IDEMPOTENT.has(request.method) && nowMs() - sentMs <= this.#closeRaceMsMax && sockets.idleTimeouts.mayHaveExpired(origin, idleMs)
+    );
   }
 
-  get #missedMsMax(): number {
-    return 2 * this.#tripMs + LATE_MS_MAX;
+  get #closeRaceMsMax(): number {
+    return 2 * this.#connectMs + LATE_MS_MAX;
   }
 
   #ended(isKept: boolean): void {
@@ -312,10 +314,13 @@ export class WireClient implements Wire, Carrier {
   }
 }
 
-export function unsendable({ method, path, headers }: HttpRequest): Failure {
+export function unsendableRequestError({ method, path, headers }: HttpRequest): HttpClientError {
   const field = unsendableField(headers);
   const why = field === undefined ? 'its path' : `its header ${field}`;
-  return new Failure('UND_ERR_INVALID_ARG', `${method} ${path} cannot be sent: ${why} contains a line break or another control character`);
+  return new HttpClientError(
+    'UND_ERR_INVALID_ARG',
+    `${method} ${path} cannot be sent: ${why} contains a line break or another control character`,
+  );
 }
 
 /** Caches the last parsed origin, because consecutive connections usually share it and parsing is a tenth of the cost of opening one. */

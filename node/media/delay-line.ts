@@ -7,14 +7,14 @@ import type { PacketNetwork } from './packet-batch.ts';
 import { PacketCells } from './packet-cells.ts';
 
 /** A time in a reusable object. Passed as an argument, it would be boxed on the heap for every packet. */
-export interface Due {
+export interface DueTime {
   readonly dueMs: number;
 }
 
-export interface Taker {
+export interface DelayedPacketSink {
   /** Sinks with the same small batch number are served together. */
   readonly batch: number;
-  take(first: number, second: number, third: number, due: Due): void;
+  deliver(first: number, second: number, third: number, due: DueTime): void;
 }
 
 /** Five seconds of one core's maximum packet rate. */
@@ -42,8 +42,8 @@ export class DelayLine {
   /** Storage for sinks that delay whole packets. */
   readonly cells = new PacketCells();
   readonly nowMs: () => number;
-  readonly #network: Pick<PacketNetwork, 'joinTurns' | 'wake'>;
-  readonly #takers: (Taker | null)[] = new Array(BLOCK_ROWS).fill(null);
+  readonly #network: Pick<PacketNetwork, 'addTask' | 'wake'>;
+  readonly #sinks: (DelayedPacketSink | null)[] = new Array(BLOCK_ROWS).fill(null);
   #ints = new Int32Array(0);
   #doubles = new Float64Array(0);
   /** The first and last row of each list: the slot lists, followed by the batch lists. */
@@ -59,13 +59,13 @@ export class DelayLine {
   #hasOverflowed = false;
   #leaveTurns: (() => void) | null = null;
 
-  constructor(network: Pick<PacketNetwork, 'joinTurns' | 'wake'>, nowMs: () => number) {
+  constructor(network: Pick<PacketNetwork, 'addTask' | 'wake'>, nowMs: () => number) {
     this.#network = network;
     this.nowMs = nowMs;
   }
 
   /** Queues a packet given as three 32-bit integers. Returns false if the line is full. */
-  maybeHold(taker: Taker, first: number, second: number, third: number, { dueMs }: Due): boolean {
+  tryEnqueue(sink: DelayedPacketSink, first: number, second: number, third: number, { dueMs }: DueTime): boolean {
     if (this.#size === PACKETS_MAX) {
       this.overflow();
       return false;
@@ -75,8 +75,8 @@ export class DelayLine {
     const row = this.#rowIn(slot & (SLOTS - 1));
     const ints = this.#ints;
     const at = row * INTS;
-    this.#takers[row] = taker;
-    ints[at + BATCH] = taker.batch & (BATCHES - 1);
+    this.#sinks[row] = sink;
+    ints[at + BATCH] = sink.batch & (BATCHES - 1);
     ints[at + WORDS] = first;
     ints[at + WORDS + 1] = second;
     ints[at + WORDS + 2] = third;
@@ -109,7 +109,7 @@ export class DelayLine {
     this.#done = Math.floor(this.nowMs() * SLOTS_PER_MS);
     if (this.#leaveTurns !== null) return;
     this.#ends = new Int32Array((SLOTS + BATCHES) * 2);
-    this.#leaveTurns = this.#network.joinTurns((nowMs) => this.#advance(nowMs));
+    this.#leaveTurns = this.#network.addTask((nowMs) => this.#advance(nowMs));
   }
 
   #advance(nowMs: number): number {
@@ -124,7 +124,7 @@ export class DelayLine {
     }
     this.#done = Math.max(this.#done, until);
     for (let list = SLOTS; list < SLOTS + BATCHES; list++) {
-      for (let row = this.#shift(list); row !== NONE; row = this.#shift(list)) this.#handOver(row);
+      for (let row = this.#shift(list); row !== NONE; row = this.#shift(list)) this.#deliver(row);
     }
     while (this.#emptying.length > 0) this.#free.push(this.#emptying.pop() as number);
     let next = this.#done + 1;
@@ -133,14 +133,14 @@ export class DelayLine {
     return this.#awaited / SLOTS_PER_MS;
   }
 
-  #handOver(row: number): void {
+  #deliver(row: number): void {
     const ints = this.#ints;
     const at = row * INTS + WORDS;
-    const taker = this.#takers[row] as Taker;
-    this.#takers[row] = null;
+    const sink = this.#sinks[row] as DelayedPacketSink;
+    this.#sinks[row] = null;
     this.#size--;
     this.#due.dueMs = this.#doubles[row * DOUBLES + DUE] as number;
-    taker.take(ints[at] as number, ints[at + 1] as number, ints[at + 2] as number, this.#due);
+    sink.deliver(ints[at] as number, ints[at + 1] as number, ints[at + 2] as number, this.#due);
   }
 
   #append(list: number, row: number): void {
@@ -164,8 +164,8 @@ export class DelayLine {
   }
 
   #newBlock(): number {
-    const row = this.#takers.length;
-    for (let count = 0; count < BLOCK_ROWS; count++) this.#takers.push(null);
+    const row = this.#sinks.length;
+    for (let count = 0; count < BLOCK_ROWS; count++) this.#sinks.push(null);
     if (row * INTS >= this.#ints.length) {
       const grown = new Int32Array(Math.max(256, row * 2) * INTS);
       grown.set(this.#ints);

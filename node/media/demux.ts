@@ -19,7 +19,7 @@ export interface DemuxStream {
   /** NetAddress.index of the RTP and RTCP sources. */
   address: number;
   rtcpAddress: number;
-  toldSsrc: number | null;
+  signaledSsrc: number | null;
   /** The current or most recent remote SSRC. Null until a packet arrives. */
   remoteSsrc: number | null;
   /** The address from which the flow was learned, or UNBOUND. It differs from `address` if only the signaled SSRC matched. */
@@ -30,7 +30,7 @@ export interface DemuxStream {
   candidate: number | null;
 }
 
-export type Refusal = 'stranger' | 'ssrc' | 'payload-type';
+export type DemuxDropReason = 'stranger' | 'ssrc' | 'payload-type';
 
 export const UNBOUND = -2;
 /** A source that is silent for this long may be replaced. Each value exceeds the normal packet interval of its kind. */
@@ -44,13 +44,13 @@ export class Demux {
   readonly #byAddress = new Map<number, DemuxStream[]>();
   readonly #byRtcpAddress = new Map<number, DemuxStream[]>();
   readonly #byOwnSsrc = new Map<number, DemuxStream>();
-  readonly #byToldSsrc = new Map<number, DemuxStream>();
+  readonly #bySignaledSsrc = new Map<number, DemuxStream>();
   readonly #byRemoteSsrc = new Map<number, DemuxStream>();
   /** Receiving streams that have no source yet, by port. */
   readonly #waiting = new Map<number, Set<DemuxStream>>();
   readonly #lastArrivalMs: (stream: number) => number;
   /** Why the last `learn` found no stream. */
-  refusal: Refusal = 'stranger';
+  dropReason: DemuxDropReason = 'stranger';
   /** Whether the stream found by the last `learn` had a different SSRC before. */
   isChanged = false;
 
@@ -61,7 +61,7 @@ export class Demux {
 
   /** If `isReceiving` is false, only the stream's RTCP is matched. */
   add(stream: DemuxStream, isReceiving: boolean): void {
-    const { port, address, rtcpAddress, ownSsrc, toldSsrc } = stream;
+    const { port, address, rtcpAddress, ownSsrc, signaledSsrc } = stream;
     if (isReceiving) {
       listIn(this.#byAddress, addressKey(port, address)).push(stream);
       const waiting = this.#waiting.get(port) ?? new Set();
@@ -69,15 +69,15 @@ export class Demux {
     }
     listIn(this.#byRtcpAddress, addressKey(port, rtcpAddress)).push(stream);
     this.#byOwnSsrc.set(ssrcKey(port, ownSsrc), stream);
-    if (toldSsrc !== null && isReceiving) this.#byToldSsrc.set(ssrcKey(port, toldSsrc), stream);
+    if (signaledSsrc !== null && isReceiving) this.#bySignaledSsrc.set(ssrcKey(port, signaledSsrc), stream);
   }
 
   remove(stream: DemuxStream): void {
-    const { port, address, rtcpAddress, ownSsrc, toldSsrc, remoteSsrc } = stream;
+    const { port, address, rtcpAddress, ownSsrc, signaledSsrc, remoteSsrc } = stream;
     unlist(this.#byAddress, addressKey(port, address), stream);
     unlist(this.#byRtcpAddress, addressKey(port, rtcpAddress), stream);
     unset(this.#byOwnSsrc, ssrcKey(port, ownSsrc), stream);
-    if (toldSsrc !== null) unset(this.#byToldSsrc, ssrcKey(port, toldSsrc), stream);
+    if (signaledSsrc !== null) unset(this.#bySignaledSsrc, ssrcKey(port, signaledSsrc), stream);
     if (remoteSsrc !== null) unset(this.#byRemoteSsrc, ssrcKey(port, remoteSsrc), stream);
     this.#forgetFlow(stream);
     this.#waiting.get(port)?.delete(stream);
@@ -86,31 +86,31 @@ export class Demux {
   /** Returns the ID of the stream for a packet with no cached flow. On NO_STREAM, `dropReason` has the reason. */
   learn(port: number, address: number, ssrc: number, payloadType: number, atMs: number): number {
     this.isChanged = false;
-    const told = this.#byToldSsrc.get(ssrcKey(port, ssrc));
+    const signaled = this.#bySignaledSsrc.get(ssrcKey(port, ssrc));
     // A peer behind NAT sends from an unsignaled address, but its signaled SSRC identifies it.
-    if (told !== undefined) return this.#bind(told, address, ssrc);
+    if (signaled !== undefined) return this.#bind(signaled, address, ssrc);
     const streams = this.#byAddress.get(addressKey(port, address));
     if (streams === undefined) return this.#guess(port, address, ssrc, payloadType);
     const own = this.#byOwnSsrc.get(ssrcKey(port, ssrc));
     if (own !== undefined && own.address === address) return this.#bind(own, address, ssrc);
     const fitting = streams.filter(({ payloadTypes }) => payloadTypes.includes(payloadType));
-    if (fitting.length === 0) return this.#refuse('payload-type');
+    if (fitting.length === 0) return this.#drop('payload-type');
     const guessed = fitting.find(({ isGuessed }) => isGuessed);
     if (guessed !== undefined) return this.#bind(guessed, address, ssrc);
-    const free = fitting.find(({ flowAddress, toldSsrc }) => flowAddress === UNBOUND && toldSsrc === null);
+    const free = fitting.find(({ flowAddress, signaledSsrc }) => flowAddress === UNBOUND && signaledSsrc === null);
     if (free !== undefined) return this.#bind(free, address, ssrc);
     const only = fitting.length === 1 ? (fitting[0] as DemuxStream) : undefined;
-    if (only === undefined || atMs - this.#lastArrivalMs(only.id) < only.silentMs) return this.#refuse('ssrc');
+    if (only === undefined || atMs - this.#lastArrivalMs(only.id) < only.silentMs) return this.#drop('ssrc');
     if (only.candidate === ssrc) return this.#bind(only, address, ssrc);
     only.candidate = ssrc;
-    return this.#refuse('ssrc');
+    return this.#drop('ssrc');
   }
 
   /** Handles a sender at an unsignaled address. */
   #guess(port: number, address: number, ssrc: number, payloadType: number): number {
     const waiting = this.#waiting.get(port);
     const [only] = waiting?.size === 1 ? waiting : [];
-    if (only === undefined || !only.payloadTypes.includes(payloadType)) return this.#refuse('stranger');
+    if (only === undefined || !only.payloadTypes.includes(payloadType)) return this.#drop('stranger');
     const id = this.#bind(only, address, ssrc);
     only.isGuessed = true;
     return id;
@@ -121,15 +121,15 @@ export class Demux {
   }
 
   /** Finds the stream for an RTCP packet by the sender's SSRC, or by its address if only one stream has it. */
-  ofReporter(port: number, address: number, ssrc: number): DemuxStream | undefined {
+  findByRtcpSender(port: number, address: number, ssrc: number): DemuxStream | undefined {
     const known = this.#byRemoteSsrc.get(ssrcKey(port, ssrc));
     if (known !== undefined) return known;
     const streams = this.#byRtcpAddress.get(addressKey(port, address));
     return streams?.length === 1 ? streams[0] : undefined;
   }
 
-  #refuse(refusal: Refusal): number {
-    this.refusal = refusal;
+  #drop(dropReason: DemuxDropReason): number {
+    this.dropReason = dropReason;
     return NO_STREAM;
   }
 

@@ -8,7 +8,7 @@ export interface QualityInput {
   /** SDP codec name, case-insensitive. */
   readonly codec: string;
   /** Fraction of packets that were lost or arrived too late to use, from 0 to 1. */
-  readonly lossShare: number;
+  readonly lossRatio: number;
   /** Mean loss burst length relative to random loss (G.107, 3.5). 1, the default, is random, and higher is bursty. */
   readonly burstRatio?: number;
   /** One-way network delay in ms. Use half the round-trip time if nothing else is known. */
@@ -70,8 +70,8 @@ function absoluteDelay(ms: number): number {
 }
 
 /** Ie,eff of G.107, 7.5. */
-export function lossImpairment({ ie, bpl }: Impairment, lossShare: number, burstRatio: number): number {
-  const ppl = lossShare * 100;
+export function lossImpairment({ ie, bpl }: Impairment, lossRatio: number, burstRatio: number): number {
+  const ppl = lossRatio * 100;
   return ppl === 0 ? ie : ie + ((95 - ie) * ppl) / (ppl / burstRatio + bpl);
 }
 
@@ -83,21 +83,21 @@ const PLAYOUT_MS_MAX = 200;
  * is a mean of differences, and so equals sqrt(2) deviations. The buffer adds its depth to the delay. It stops growing
  * at 200 ms, and packets that are then late (assuming exponential tails) count as lost.
  */
-export function playoutOf(jitterMs: number): { readonly delayMs: number; readonly lateShare: number } {
+export function playoutOf(jitterMs: number): { readonly delayMs: number; readonly lateRatio: number } {
   const deviationMs = jitterMs / Math.SQRT2;
   const delayMs = 4 * deviationMs;
-  if (delayMs <= PLAYOUT_MS_MAX) return { delayMs, lateShare: 0 };
-  return { delayMs: PLAYOUT_MS_MAX, lateShare: (Math.exp(-PLAYOUT_MS_MAX / deviationMs) - Math.exp(-4)) / 2 };
+  if (delayMs <= PLAYOUT_MS_MAX) return { delayMs, lateRatio: 0 };
+  return { delayMs: PLAYOUT_MS_MAX, lateRatio: (Math.exp(-PLAYOUT_MS_MAX / deviationMs) - Math.exp(-4)) / 2 };
 }
 
 /** Returns the rating R, at least 0, or null for a codec with unknown impairment. */
 export function rFactorOf(input: QualityInput): number | null {
   const impairment = IMPAIRMENTS.get(input.codec.toUpperCase());
   if (impairment === undefined) return null;
-  const { delayMs, lateShare } = playoutOf(input.jitterMs);
-  const lossShare = Math.min(1, input.lossShare + (1 - input.lossShare) * lateShare);
+  const { delayMs, lateRatio } = playoutOf(input.jitterMs);
+  const lossRatio = Math.min(1, input.lossRatio + (1 - input.lossRatio) * lateRatio);
   const id = delayImpairment(input.oneWayDelayMs + delayMs);
-  return Math.max(0, RO - IS - id - lossImpairment(impairment, lossShare, input.burstRatio ?? 1));
+  return Math.max(0, RO - IS - id - lossImpairment(impairment, lossRatio, input.burstRatio ?? 1));
 }
 
 /** Converts a rating to an estimated mean opinion score (MOS-CQE) from 1 to 4.5 (G.107, Annex B). */

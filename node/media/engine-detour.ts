@@ -4,76 +4,78 @@
 // (impaired-path.ts).
 
 import { RTP_HEADER_BYTES } from '../wire/rtp.ts';
-import type { DelayLine, Due, Taker } from './delay-line.ts';
+import type { DelayedPacketSink, DelayLine, DueTime } from './delay-line.ts';
 import type { EnginePort } from './engine-port.ts';
 import { REMOTE, SSRC, type StreamRows } from './engine-rows.ts';
-import type { Lane } from './mile-lane.ts';
-import { type Arrival, Way } from './mile-way.ts';
+import type { ImpairedDirection } from './mile-lane.ts';
+import { ImpairedPath, type PacketDelivery } from './mile-way.ts';
 import type { PacketSocket, PayloadStore } from './packet-batch.ts';
 import { PacketScratch } from './packet-scratch.ts';
 
 /** The engine functions on the local side of the impaired link. */
-export interface DetourParts {
+export interface StreamImpairmentContext {
   readonly line: DelayLine;
   readonly rows: StreamRows;
   readonly rtpArrived: (stream: number, packet: PacketScratch, length: number, atMs: number) => void;
   readonly rtcpArrived: (port: EnginePort, bytes: Uint8Array, from: number, atMs: number) => void;
 }
 
-export interface DetourInit {
+export interface StreamImpairmentInit {
   readonly id: number;
   readonly port: EnginePort;
   /** Null if the stream sends no script. */
   readonly store: PayloadStore | null;
-  readonly sendRtp: Arrival;
-  readonly sendRtcp: Arrival;
+  readonly sendRtp: PacketDelivery;
+  readonly sendRtcp: PacketDelivery;
 }
 
 const header = new PacketScratch(RTP_HEADER_BYTES);
 
-export class Detour implements Taker {
-  up: Lane | null = null;
-  down: Lane | null = null;
+export class StreamImpairment implements DelayedPacketSink {
+  up: ImpairedDirection | null = null;
+  down: ImpairedDirection | null = null;
   readonly batch: number;
   readonly #id: number;
-  readonly #parts: DetourParts;
+  readonly #parts: StreamImpairmentContext;
   readonly #socket: PacketSocket;
   /** Null when nothing is sent any more. */
   #store: PayloadStore | null;
   #isOpen = true;
-  readonly rtpOut: Way;
-  readonly rtcpOut: Way;
-  readonly rtpIn: Way;
+  readonly rtpOut: ImpairedPath;
+  readonly rtcpOut: ImpairedPath;
+  readonly rtpIn: ImpairedPath;
   /** The packet's note is the sender's NetAddress.index. */
-  readonly rtcpIn: Way;
+  readonly rtcpIn: ImpairedPath;
 
-  constructor({ id, port, store, sendRtp, sendRtcp }: DetourInit, parts: DetourParts) {
+  constructor({ id, port, store, sendRtp, sendRtcp }: StreamImpairmentInit, parts: StreamImpairmentContext) {
     const { line, rtpArrived, rtcpArrived } = parts;
     this.batch = port.id;
     this.#id = id;
     this.#parts = parts;
     this.#socket = port.rtpSocket;
     this.#store = store;
-    this.rtpOut = new Way(line, 'up', port.id, sendRtp);
-    this.rtcpOut = new Way(line, 'up', port.id, sendRtcp);
-    this.rtpIn = new Way(line, 'down', port.id, (packet, length, atMs) => rtpArrived(id, packet, length, atMs));
-    this.rtcpIn = new Way(line, 'down', port.id, ({ bytes }, length, atMs, from) => rtcpArrived(port, bytes.slice(0, length), from, atMs));
+    this.rtpOut = new ImpairedPath(line, 'up', port.id, sendRtp);
+    this.rtcpOut = new ImpairedPath(line, 'up', port.id, sendRtcp);
+    this.rtpIn = new ImpairedPath(line, 'down', port.id, (packet, length, atMs) => rtpArrived(id, packet, length, atMs));
+    this.rtcpIn = new ImpairedPath(line, 'down', port.id, ({ bytes }, length, atMs, from) =>
+      rtcpArrived(port, bytes.slice(0, length), from, atMs),
+    );
   }
 
   /** Sends a script packet. `length` includes the header. */
   sendStored(markerAndType: number, sequence: number, timestamp: number, payload: number, length: number, atMs: number): void {
-    this.#carry(this.up as Lane, (markerAndType << 16) | (sequence & 0xffff), timestamp, payload, length, atMs);
+    this.#carry(this.up as ImpairedDirection, (markerAndType << 16) | (sequence & 0xffff), timestamp, payload, length, atMs);
   }
 
   /** Receives a packet of which only the first two words and the length matter. */
   receiveHeader(firstWord: number, timestamp: number, length: number, atMs: number): void {
-    this.#carry(this.down as Lane, firstWord, timestamp, length, length, atMs);
+    this.#carry(this.down as ImpairedDirection, firstWord, timestamp, length, length, atMs);
   }
 
-  #carry(lane: Lane, firstWord: number, timestamp: number, payloadOrLength: number, length: number, atMs: number): void {
+  #carry(lane: ImpairedDirection, firstWord: number, timestamp: number, payloadOrLength: number, length: number, atMs: number): void {
     for (let copies = lane.pass(atMs, length); copies > 0; copies--) {
-      if (!lane.mustWait) this.take(firstWord, timestamp, payloadOrLength, lane);
-      else this.#parts.line.maybeHold(this, firstWord, timestamp, payloadOrLength, lane);
+      if (!lane.mustWait) this.deliver(firstWord, timestamp, payloadOrLength, lane);
+      else this.#parts.line.tryEnqueue(this, firstWord, timestamp, payloadOrLength, lane);
     }
   }
 
@@ -81,7 +83,7 @@ export class Detour implements Taker {
    * The first word of a received packet contains the RTP version, which makes it negative. For outgoing packets, the
    * socket adds the version.
    */
-  take(firstWord: number, timestamp: number, payloadOrLength: number, due: Due): void {
+  deliver(firstWord: number, timestamp: number, payloadOrLength: number, due: DueTime): void {
     const id = this.#id;
     const { rows, rtpArrived } = this.#parts;
     if (firstWord < 0) {

@@ -18,7 +18,7 @@ export interface EnginePort extends MediaPort {
   /** Counts of the last stream opened on this port. Packets that match no stream are counted there. */
   counts: SeriesCounts | null;
   /** Address index of the last RTP sender that matched no stream: -1 if it has no index, and null if there was none. */
-  strangeFrom: number | null;
+  unknownSenderIndex: number | null;
   isOpen: boolean;
 }
 
@@ -42,11 +42,11 @@ export async function openEnginePort(
     rtp: rtpSocket.local,
     rtcp: rtcpSocket.local,
     counts: null,
-    strangeFrom: null,
-    stranger() {
-      if (opened.strangeFrom === null) return null;
-      if (opened.strangeFrom < 0) return 'RTP arrived from an address or port that was not signaled';
-      const { host, port: from } = network.addressAt(opened.strangeFrom);
+    unknownSenderIndex: null,
+    describeUnknownSender() {
+      if (opened.unknownSenderIndex === null) return null;
+      if (opened.unknownSenderIndex < 0) return 'RTP arrived from an address or port that was not signaled';
+      const { host, port: from } = network.addressAt(opened.unknownSenderIndex);
       return `RTP arrived from ${host}:${from}, which was not signaled`;
     },
     isOpen: true,

@@ -30,7 +30,7 @@ export const IS_DOWN_IMPAIRED = 13;
 export const ROW_INTS = 16;
 
 /** Initial values of a row. Each field sets the column of the same name. */
-export interface StreamBeginning {
+export interface StreamRowInit {
   readonly port: number;
   readonly counts: number;
   readonly ssrc: number;
@@ -47,22 +47,22 @@ export class StreamRows {
   ints = new Int32Array(0);
 
   /** Resets and initializes a row. */
-  open(row: number, beginning: StreamBeginning): void {
+  open(row: number, init: StreamRowInit): void {
     if ((row + 1) * ROW_INTS > this.ints.length) {
       const grown = new Int32Array(Math.max(64, 2 ** Math.ceil(Math.log2(row + 1))) * ROW_INTS);
       grown.set(this.ints);
       this.ints = grown;
     }
     this.ints.fill(0, row * ROW_INTS, (row + 1) * ROW_INTS);
-    this.set(row, PORT, beginning.port);
-    this.set(row, COUNTS, beginning.counts);
-    this.set(row, SSRC, beginning.ssrc | 0);
-    this.set(row, REMOTE, beginning.remote);
-    this.set(row, SEND_TYPE, beginning.sendType);
-    this.set(row, RECEIVE_TYPE, beginning.receiveType);
-    this.set(row, DTMF_TYPE, beginning.dtmfType);
-    this.set(row, IS_PROTECTED, beginning.isProtected ? 1 : 0);
-    this.set(row, IS_RECEIVING, beginning.isReceiving ? 1 : 0);
+    this.set(row, PORT, init.port);
+    this.set(row, COUNTS, init.counts);
+    this.set(row, SSRC, init.ssrc | 0);
+    this.set(row, REMOTE, init.remote);
+    this.set(row, SEND_TYPE, init.sendType);
+    this.set(row, RECEIVE_TYPE, init.receiveType);
+    this.set(row, DTMF_TYPE, init.dtmfType);
+    this.set(row, IS_PROTECTED, init.isProtected ? 1 : 0);
+    this.set(row, IS_RECEIVING, init.isReceiving ? 1 : 0);
   }
 
   get(row: number, column: number): number {

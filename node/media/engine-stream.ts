@@ -8,7 +8,7 @@ import { RTP_HEADER_BYTES } from '../wire/rtp.ts';
 import { SrtpReceiver, SrtpSender } from '../wire/srtp.ts';
 import { type Demux, type DemuxStream, SOURCE_SILENT_MS, UNBOUND } from './demux.ts';
 import { DigitQueue } from './digit-queue.ts';
-import { Detour, type DetourParts } from './engine-detour.ts';
+import { StreamImpairment, type StreamImpairmentContext } from './engine-detour.ts';
 import type { EnginePort } from './engine-port.ts';
 import {
   BYTES_RECEIVED,
@@ -22,28 +22,28 @@ import {
   REMOTE,
 } from './engine-rows.ts';
 import type { MediaStream, MediaStreamInit, MediaTotals, RemoteMedia } from './engine-types.ts';
-import type { Mile } from './mile.ts';
+import type { ImpairedLink } from './mile.ts';
 import { IP_UDP_BYTES } from './mile-lane.ts';
-import type { Arrival } from './mile-way.ts';
-import { quickestCipher } from './openssl.ts';
+import type { PacketDelivery } from './mile-way.ts';
+import { fastestCipher } from './openssl.ts';
 import type { CompiledScript, Pacer } from './pacer.ts';
 import type { PacketNetwork, PayloadStore } from './packet-batch.ts';
 import { PacketScratch } from './packet-scratch.ts';
 import { PeerReports } from './peer-reports.ts';
-import { type IntervalFacts, QualityMeter } from './quality.ts';
+import { type IntervalInputs, QualityMeter } from './quality.ts';
 import type { ReceiveTable } from './receive-stats.ts';
 import { DUPLICATE, OUT_OF_RANGE, PROBATION_FAILED, REORDERED, RESTARTED, TOO_LATE, VALIDATED } from './receive-stats.ts';
-import { type ReportFacts, RtcpSession, rtcpDelayMs } from './rtcp-session.ts';
+import { type RtcpReportInputs, RtcpSession, rtcpDelayMs } from './rtcp-session.ts';
 import type { SeriesCounts } from './series-counts.ts';
 import type { NetAddress } from './udp.ts';
-import type { Wheel } from './wheel.ts';
+import type { IndexedTimerWheel } from './wheel.ts';
 
 const PACKET_BYTES_MAX = 2_048;
 /** Minimum trailing silence that counts as a gap when a stream closes. The peer may stop shortly before the hang-up arrives. */
 const LAST_SILENCE_MS = 1000;
 
 /** Receive outcomes that count as rejected packets, with their `kind` tag. */
-const REFUSALS: ReadonlyMap<number, string> = new Map([
+const REJECTION_KINDS: ReadonlyMap<number, string> = new Map([
   [TOO_LATE, 'late'],
   [OUT_OF_RANGE, 'sequence'],
   [PROBATION_FAILED, 'probation'],
@@ -51,20 +51,20 @@ const REFUSALS: ReadonlyMap<number, string> = new Map([
 ]);
 
 /** State shared by all streams of an engine. */
-export interface StreamParts extends DetourParts {
+export interface EngineShared extends StreamImpairmentContext {
   readonly nowMs: () => number;
   readonly random: () => number;
   readonly network: PacketNetwork;
   readonly pacer: Pacer<PayloadStore>;
   readonly table: ReceiveTable;
   /** Indexed by stream. Created when the stream's link is first impaired. */
-  readonly detours: (Detour | null)[];
+  readonly impairments: (StreamImpairment | null)[];
   readonly demux: Demux;
   /** Entry 2 * id ends a quality interval, and entry 2 * id + 1 sends an RTCP report. */
-  readonly chores: Wheel;
+  readonly tasks: IndexedTimerWheel;
   readonly intervalMs: number;
   readonly rtcpIntervalMs: number;
-  readonly forget: (stream: EngineStream) => void;
+  readonly removeStream: (stream: EngineStream) => void;
 }
 
 /** SRTP encrypts a copy, so that stored payloads stay intact. */
@@ -83,14 +83,14 @@ export class EngineStream implements MediaStream {
   readonly sendPayloadType: number;
   readonly ssrc: number;
   readonly srtpReceiver: SrtpReceiver | null;
-  readonly #parts: StreamParts;
+  readonly #shared: EngineShared;
   #quality: QualityMeter | null;
   readonly #srtpSender: SrtpSender | null;
   readonly #dtmfReceiver: DtmfDetector | null;
   /** Session bandwidth, from which the RTCP interval is derived. */
   readonly #bitsPerSecond: number;
   readonly #store: PayloadStore | null;
-  #detour: Detour | null = null;
+  #impairment: StreamImpairment | null = null;
   remote: NetAddress;
   #remoteRtcp: NetAddress;
   readonly #digits = new DigitQueue();
@@ -109,20 +109,20 @@ export class EngineStream implements MediaStream {
     counts: SeriesCounts,
     countsIndex: number,
     compiled: CompiledScript<PayloadStore> | null,
-    parts: StreamParts,
+    parts: EngineShared,
   ) {
     const { port, receive, srtp, remote } = init;
     this.id = id;
     this.init = init;
     this.port = port as EnginePort;
     this.counts = counts;
-    this.#parts = parts;
+    this.#shared = parts;
     this.#store = compiled?.source ?? null;
     this.sendPayloadType = init.sendPayloadType;
     this.ssrc = init.ssrc;
     this.#bitsPerSecond = compiled?.bitsPerSecond ?? receive?.expectedBitsPerSecond ?? 0;
-    this.#srtpSender = srtp === null ? null : new SrtpSender(srtp.send, quickestCipher());
-    this.srtpReceiver = srtp === null ? null : new SrtpReceiver(srtp.receive, quickestCipher());
+    this.#srtpSender = srtp === null ? null : new SrtpSender(srtp.send, fastestCipher());
+    this.srtpReceiver = srtp === null ? null : new SrtpReceiver(srtp.receive, fastestCipher());
     const { onDtmf } = init;
     this.#dtmfReceiver = onDtmf === undefined ? null : createDtmfDetector(this.#clockRateHz(), onDtmf);
     this.remote = parts.network.address(remote.host, remote.port);
@@ -135,7 +135,7 @@ export class EngineStream implements MediaStream {
       silentMs: SOURCE_SILENT_MS[receive === null || receive.codec === null ? 'video' : 'audio'],
       address: this.remote.index,
       rtcpAddress: this.#remoteRtcp.index,
-      toldSsrc: remote.ssrc,
+      signaledSsrc: remote.ssrc,
       remoteSsrc: null,
       flowAddress: UNBOUND,
       isGuessed: false,
@@ -149,12 +149,12 @@ export class EngineStream implements MediaStream {
     const { receive, series, onMos } = this.init;
     if (receive === null) return null;
     const { codec, expectedBitsPerSecond, expectedPacketsPerSecond } = receive;
-    const { table } = this.#parts;
+    const { table } = this.#shared;
     return new QualityMeter({ table, row: this.id, series, codec, expectedBitsPerSecond, expectedPacketsPerSecond, onMos });
   }
 
   #start(compiled: CompiledScript<PayloadStore> | null, countsIndex: number): void {
-    const { pacer, table, rows, demux, nowMs } = this.#parts;
+    const { pacer, table, rows, demux, nowMs } = this.#shared;
     const { startAtMs, firstSequence, firstTimestamp, receive } = this.init;
     demux.add(this.demuxStream, receive !== null);
     rows.open(this.id, {
@@ -171,23 +171,23 @@ export class EngineStream implements MediaStream {
     table.open(this.id, receive?.clockRateHz ?? this.#clockRateHz());
     pacer.open(this.id, { compiled, group: this.port.id, startMs: startAtMs, firstSequence, firstTimestamp });
     const beginMs = Math.max(nowMs(), startAtMs);
-    this.#quality?.begin(this.#facts(beginMs));
-    if (this.#quality !== null) this.#awaitInterval(beginMs);
-    this.#awaitReport(beginMs, true);
-    this.#parts.detours[this.id] = null;
-    this.init.mile?.watch(this);
+    this.#quality?.begin(this.#intervalInputs(beginMs));
+    if (this.#quality !== null) this.#scheduleInterval(beginMs);
+    this.#scheduleReport(beginMs, true);
+    this.#shared.impairments[this.id] = null;
+    this.init.impairedLink?.watch(this);
   }
 
-  mileChanged({ up, down }: Mile): void {
-    if (up === null && down === null && this.#detour === null) return;
+  onLinkChanged({ up, down }: ImpairedLink): void {
+    if (up === null && down === null && this.#impairment === null) return;
     const { id, port } = this;
-    const { rows, detours } = this.#parts;
-    const sendRtp: Arrival = (packet, length) => port.rtpSocket.send(packet.head(length), this.remote);
-    const sendRtcp: Arrival = (packet, length) => port.rtcpSocket.send(packet.head(length), this.#remoteRtcp);
-    this.#detour ??= new Detour({ id, port, store: this.#store, sendRtp, sendRtcp }, this.#parts);
-    this.#detour.up = up;
-    this.#detour.down = down;
-    detours[id] = this.#detour;
+    const { rows, impairments } = this.#shared;
+    const sendRtp: PacketDelivery = (packet, length) => port.rtpSocket.send(packet.head(length), this.remote);
+    const sendRtcp: PacketDelivery = (packet, length) => port.rtcpSocket.send(packet.head(length), this.#remoteRtcp);
+    this.#impairment ??= new StreamImpairment({ id, port, store: this.#store, sendRtp, sendRtcp }, this.#shared);
+    this.#impairment.up = up;
+    this.#impairment.down = down;
+    impairments[id] = this.#impairment;
     rows.set(id, IS_UP_IMPAIRED, up === null ? 0 : 1);
     rows.set(id, IS_DOWN_IMPAIRED, down === null ? 0 : 1);
   }
@@ -209,10 +209,10 @@ export class EngineStream implements MediaStream {
     bytes.set(payload, RTP_HEADER_BYTES);
     let length = RTP_HEADER_BYTES + payload.length;
     if (this.#srtpSender !== null) length = this.#srtpSender.protect(bytes, 0, length);
-    const detour = this.#detour;
-    if (detour?.up) detour.rtpOut.carry(detour.up, bytes, 0, length, dueMs);
+    const impairment = this.#impairment;
+    if (impairment?.up) impairment.rtpOut.carry(impairment.up, bytes, 0, length, dueMs);
     else this.port.rtpSocket.send(scratch.head(length), this.remote);
-    const { rows } = this.#parts;
+    const { rows } = this.#shared;
     rows.add(this.id, PACKETS_SENT, 1);
     rows.add(this.id, OCTETS_SENT, payload.length);
     this.counts.packetsSent += 1;
@@ -221,14 +221,14 @@ export class EngineStream implements MediaStream {
 
   /** Corrects the counts for a packet that could not be sent. */
   uncountSent(code: string): void {
-    this.#parts.rows.add(this.id, PACKETS_SENT, -1);
+    this.#shared.rows.add(this.id, PACKETS_SENT, -1);
     this.counts.packetsSent -= 1;
     this.counts.reject(`unsent-${code}`);
   }
 
   sendDtmf(digits: string, options: { readonly durationMs?: number; readonly gapMs?: number } = {}): number {
     if (this.init.dtmfPayloadType === null) throw new Error('telephone-event was not negotiated');
-    const { pacer, network, nowMs } = this.#parts;
+    const { pacer, network, nowMs } = this.#shared;
     if (this.#hasSentBye) return nowMs();
     const { script } = this.init;
     const ptimeMs = script === null ? undefined : script.cycleMs / script.packets.length;
@@ -243,7 +243,7 @@ export class EngineStream implements MediaStream {
 
   /** Sends the DTMF packets that are due. */
   sendDueDigits(nowMs: number): void {
-    const { pacer } = this.#parts;
+    const { pacer } = this.#shared;
     for (const { timestamp, marker, payload } of this.#digits.takeDue(nowMs)) {
       const markerAndType = (marker ? 0x80 : 0) | (this.init.dtmfPayloadType as number);
       this.#sendCopied(markerAndType, pacer.takeSequence(this.id), timestamp, payload, nowMs);
@@ -253,23 +253,23 @@ export class EngineStream implements MediaStream {
 
   // ---- receiving ----
 
-  takesPayloadType(payloadType: number): boolean {
+  acceptsPayloadType(payloadType: number): boolean {
     return this.demuxStream.payloadTypes.includes(payloadType);
   }
 
   /** Counts an RTP packet with an outcome other than ACCEPTED. `wireBytes` includes the IP and UDP headers. */
   receiveOther(outcome: number, atMs: number, wireBytes: number): void {
     const { counts } = this;
-    const refusal = REFUSALS.get(outcome);
-    if (refusal !== undefined) counts.reject(refusal);
+    const rejectionKind = REJECTION_KINDS.get(outcome);
+    if (rejectionKind !== undefined) counts.reject(rejectionKind);
     if (outcome === DUPLICATE) counts.duplicates += 1;
     if (outcome === REORDERED) counts.reordered += 1;
     // A packet on probation is counted together with the one that validates it, assuming the same size.
     const packets = outcome === VALIDATED ? 2 : outcome === REORDERED || outcome === RESTARTED ? 1 : 0;
     counts.packetsReceived += packets;
     counts.bytesReceived += packets * wireBytes;
-    this.#parts.rows.add(this.id, BYTES_RECEIVED, packets * wireBytes);
-    if (outcome === VALIDATED) this.#noteFirst(this.#parts.table.firstMs, atMs);
+    this.#shared.rows.add(this.id, BYTES_RECEIVED, packets * wireBytes);
+    if (outcome === VALIDATED) this.#noteFirst(this.#shared.table.firstMs, atMs);
   }
 
   #noteFirst(firstMs: number, atMs: number): void {
@@ -286,16 +286,16 @@ export class EngineStream implements MediaStream {
   /** `isProven` means that the sender's SSRC is that of this stream's incoming RTP. */
   receiveRtcp(packet: RtcpPacket, from: number, isProven: boolean, atMs: number): void {
     if (!isProven && from !== this.#remoteRtcp.index && from !== this.remote.index) return this.counts.reject('rtcp-stranger');
-    if (packet.type === 'bye') this.#peerReports.forget();
-    else if (this.#isSending && (packet.type === 'sr' || packet.type === 'rr')) this.#peerReports.take(atMs);
+    if (packet.type === 'bye') this.#peerReports.reset();
+    else if (this.#isSending && (packet.type === 'sr' || packet.type === 'rr')) this.#peerReports.record(atMs);
     let roundTripMs: number | null = null;
-    if (packet.type === 'sr' && packet.ssrc === this.demuxStream.ownSsrc) roundTripMs = this.rtcp.takeEcho(packet, atMs);
-    else if (packet.type === 'sr') this.rtcp.takeSenderReport(packet, atMs);
+    if (packet.type === 'sr' && packet.ssrc === this.demuxStream.ownSsrc) roundTripMs = this.rtcp.onEchoedReport(packet, atMs);
+    else if (packet.type === 'sr') this.rtcp.onSenderReport(packet, atMs);
     if ((packet.type === 'sr' || packet.type === 'rr') && packet.ssrc !== this.demuxStream.ownSsrc) {
       for (const report of packet.reports)
         if (report.ssrc === this.demuxStream.ownSsrc) {
           this.counts.series.sentLossShare.record(report.fractionLost / 256);
-          roundTripMs = this.rtcp.takeReport(report, atMs) ?? roundTripMs;
+          roundTripMs = this.rtcp.onReportBlock(report, atMs) ?? roundTripMs;
         }
     }
     if (roundTripMs !== null) this.counts.series.roundTripMs.record(roundTripMs);
@@ -304,49 +304,49 @@ export class EngineStream implements MediaStream {
   // ---- periodic tasks ----
 
   endInterval(atMs: number): void {
-    this.#quality?.end(this.#facts(atMs));
-    this.#awaitInterval(atMs);
+    this.#quality?.end(this.#intervalInputs(atMs));
+    this.#scheduleInterval(atMs);
   }
 
-  #awaitInterval(nowMs: number): void {
-    const { chores, intervalMs } = this.#parts;
+  #scheduleInterval(nowMs: number): void {
+    const { tasks, intervalMs } = this.#shared;
     const { startAtMs } = this.init;
     const passed = Math.floor((nowMs - startAtMs) / intervalMs + 1e-6);
-    chores.insert(this.id * 2, startAtMs + (passed + 1) * intervalMs);
+    tasks.insert(this.id * 2, startAtMs + (passed + 1) * intervalMs);
   }
 
-  #facts(atMs: number): IntervalFacts {
+  #intervalInputs(atMs: number): IntervalInputs {
     const socketDrops = this.port.rtpSocket.drops();
     return {
       atMs,
-      bytes: this.#parts.rows.get(this.id, BYTES_RECEIVED),
+      bytes: this.#shared.rows.get(this.id, BYTES_RECEIVED),
       socketDrops,
       roundTripMs: this.rtcp.roundTripMs,
-      peerGoneMs: this.#peerReports.goneMs(atMs),
+      rtcpOverdueMs: this.#peerReports.overdueMs(atMs),
     };
   }
 
   sendReport(nowMs: number): void {
-    this.#sendRtcp(this.rtcp.report(this.#reportFacts(nowMs)));
-    this.#awaitReport(nowMs, false);
+    this.#sendRtcp(this.rtcp.report(this.#reportInputs(nowMs)));
+    this.#scheduleReport(nowMs, false);
   }
 
-  #awaitReport(nowMs: number, isFirst: boolean): void {
-    const { chores, rtcpIntervalMs, random } = this.#parts;
-    chores.insert(this.id * 2 + 1, nowMs + rtcpDelayMs(rtcpIntervalMs, this.#bitsPerSecond, isFirst, random()));
+  #scheduleReport(nowMs: number, isFirst: boolean): void {
+    const { tasks, rtcpIntervalMs, random } = this.#shared;
+    tasks.insert(this.id * 2 + 1, nowMs + rtcpDelayMs(rtcpIntervalMs, this.#bitsPerSecond, isFirst, random()));
   }
 
   #sendRtcp(bytes: Uint8Array): void {
     scratch.bytes.set(bytes);
     const length = this.#srtpSender?.protectRtcp(scratch.bytes, 0, bytes.length) ?? bytes.length;
-    const detour = this.#detour;
+    const impairment = this.#impairment;
     // A BYE bypasses the impaired link, because its port may close immediately afterwards.
-    if (detour?.up && !this.#hasSentBye) detour.rtcpOut.carry(detour.up, scratch.bytes, 0, length, this.#parts.nowMs());
+    if (impairment?.up && !this.#hasSentBye) impairment.rtcpOut.carry(impairment.up, scratch.bytes, 0, length, this.#shared.nowMs());
     else this.port.rtcpSocket.send(scratch.head(length), this.#remoteRtcp);
   }
 
-  #reportFacts(nowMs: number): ReportFacts {
-    const { table, rows, pacer } = this.#parts;
+  #reportInputs(nowMs: number): RtcpReportInputs {
+    const { table, rows, pacer } = this.#shared;
     const { remoteSsrc } = this.demuxStream;
     const { id } = this;
     return {
@@ -378,53 +378,53 @@ export class EngineStream implements MediaStream {
   setSending(isSending: boolean): void {
     if (!this.#isOpen) return;
     this.#isSending = isSending;
-    if (!isSending) this.#peerReports.forget();
-    this.#parts.pacer.setSending(this.id, isSending, this.#parts.nowMs());
-    this.#parts.network.wake();
+    if (!isSending) this.#peerReports.reset();
+    this.#shared.pacer.setSending(this.id, isSending, this.#shared.nowMs());
+    this.#shared.network.wake();
   }
 
   #isReceiving(): boolean {
-    return this.#parts.rows.get(this.id, IS_RECEIVING) === 1;
+    return this.#shared.rows.get(this.id, IS_RECEIVING) === 1;
   }
 
   setReceiving(isReceiving: boolean): void {
     if (!this.#isOpen || this.init.receive === null || isReceiving === this.#isReceiving()) return;
-    const { table, rows, chores, nowMs } = this.#parts;
+    const { table, rows, tasks, nowMs } = this.#shared;
     const atMs = Math.max(nowMs(), this.init.startAtMs);
     rows.set(this.id, IS_RECEIVING, isReceiving ? 1 : 0);
     if (!isReceiving) {
-      this.#quality?.endEarly(this.#facts(atMs));
-      chores.remove(this.id * 2);
+      this.#quality?.endEarly(this.#intervalInputs(atMs));
+      tasks.remove(this.id * 2);
       return;
     }
     table.restart(this.id);
-    this.#quality?.begin(this.#facts(atMs));
-    this.#awaitInterval(atMs);
+    this.#quality?.begin(this.#intervalInputs(atMs));
+    this.#scheduleInterval(atMs);
   }
 
   retarget({ host, port, rtcpPort, ssrc }: RemoteMedia): void {
     if (!this.#isOpen) return;
-    const { network, demux, rows } = this.#parts;
+    const { network, demux, rows } = this.#shared;
     const { demuxStream } = this;
     const remote = network.address(host, port);
     const remoteRtcp = network.address(host, rtcpPort ?? port);
-    const isSame = remote === this.remote && remoteRtcp === this.#remoteRtcp && ssrc === demuxStream.toldSsrc;
+    const isSame = remote === this.remote && remoteRtcp === this.#remoteRtcp && ssrc === demuxStream.signaledSsrc;
     if (isSame) return;
     demux.remove(demuxStream);
     this.remote = remote;
     rows.set(this.id, REMOTE, remote.index);
     this.#remoteRtcp = remoteRtcp;
-    this.#peerReports.forget();
+    this.#peerReports.reset();
     demuxStream.address = remote.index;
     demuxStream.rtcpAddress = remoteRtcp.index;
-    demuxStream.toldSsrc = ssrc;
+    demuxStream.signaledSsrc = ssrc;
     demux.add(demuxStream, this.init.receive !== null);
   }
 
-  recode(receive: NonNullable<MediaStreamInit['receive']>, dtmfPayloadType: number | null): void {
+  setReceiveFormat(receive: NonNullable<MediaStreamInit['receive']>, dtmfPayloadType: number | null): void {
     const before = this.init.receive;
     if (!this.#isOpen || before === null) return;
-    const { rows, table } = this.#parts;
+    const { rows, table } = this.#shared;
     // The previous DTMF payload type is kept, because digits may still be queued.
     this.init = { ...this.init, receive, dtmfPayloadType: dtmfPayloadType ?? this.init.dtmfPayloadType };
     this.demuxStream.payloadTypes = payloadTypesOf(this.init);
@@ -439,19 +439,19 @@ export class EngineStream implements MediaStream {
   }
 
   sendKeyframe(): void {
-    if (this.#isOpen && this.init.script?.beginsWithKeyframe === true) this.#parts.pacer.rewind(this.id);
+    if (this.#isOpen && this.init.script?.beginsWithKeyframe === true) this.#shared.pacer.rewind(this.id);
   }
 
   sendBye(): void {
     if (!this.#isOpen || this.#hasSentBye) return;
-    const { pacer, chores, nowMs, table } = this.#parts;
+    const { pacer, tasks, nowMs, table } = this.#shared;
     const silentMs = this.#isReceiving() ? table.silentMs(this.id, nowMs()) : 0;
     if (silentMs >= LAST_SILENCE_MS) this.counts.series.gapMs.record(silentMs);
     pacer.close(this.id);
-    chores.remove(this.id * 2 + 1);
+    tasks.remove(this.id * 2 + 1);
     this.#hasSentBye = true;
-    this.#detour?.endSending();
-    if (this.init.mile?.isCut !== true) this.#sendRtcp(this.rtcp.goodbye(this.#reportFacts(nowMs())));
+    this.#impairment?.endSending();
+    if (this.init.impairedLink?.isCut !== true) this.#sendRtcp(this.rtcp.bye(this.#reportInputs(nowMs())));
   }
 
   markLost(forMsMax?: number): void {
@@ -459,7 +459,7 @@ export class EngineStream implements MediaStream {
   }
 
   totals(): MediaTotals {
-    const { table, rows } = this.#parts;
+    const { table, rows } = this.#shared;
     const { id } = this;
     const packetsReceived = table.received(id);
     const packetsExpected = table.expected(id);
@@ -478,15 +478,15 @@ export class EngineStream implements MediaStream {
 
   close(): MediaTotals {
     if (this.#lastTotals !== null) return this.#lastTotals;
-    const nowMs = this.#parts.nowMs();
+    const nowMs = this.#shared.nowMs();
     this.#dtmfReceiver?.flush();
-    if (this.#isReceiving()) this.#quality?.endEarly(this.#facts(nowMs));
+    if (this.#isReceiving()) this.#quality?.endEarly(this.#intervalInputs(nowMs));
     this.sendBye();
     this.#lastTotals = this.totals();
     this.#isOpen = false;
-    this.init.mile?.unwatch(this);
-    this.#detour?.close();
-    this.#parts.forget(this);
+    this.init.impairedLink?.unwatch(this);
+    this.#impairment?.close();
+    this.#shared.removeStream(this);
     return this.#lastTotals;
   }
 }

@@ -3,7 +3,7 @@
 // endpoint types. Each worker process has one engine, shared by all groups.
 
 import type { SrtpKey } from '../wire/srtp.ts';
-import type { Mile } from './mile.ts';
+import type { ImpairedLink } from './mile.ts';
 import type { PacketNetwork } from './packet-batch.ts';
 import type { PacketScript } from './packet-script.ts';
 import type { NetAddress } from './udp.ts';
@@ -15,7 +15,7 @@ export interface MediaPort {
   /** Same as `rtp` when multiplexed (RFC 5761). */
   readonly rtcp: NetAddress;
   /** Describes the last RTP sender that matched no stream, or returns null. */
-  readonly stranger: () => string | null;
+  readonly describeUnknownSender: () => string | null;
   readonly close: () => void;
 }
 
@@ -73,7 +73,7 @@ export interface MediaStreamInit {
   readonly srtp: { readonly send: SrtpKey; readonly receive: SrtpKey } | null;
   readonly series: MediaSeries;
   /** The impaired link of the endpoint that owns the stream. */
-  readonly mile?: Mile | undefined;
+  readonly impairedLink?: ImpairedLink | undefined;
   /** Called once, for the first valid packet. */
   readonly onFirstPacket?: (atMs: number) => void;
   /** Called with each value recorded in `series.mos`. */
@@ -92,7 +92,7 @@ export interface MediaStream {
    * Applies a renegotiated receive format or DTMF payload type. Sending is unaffected. Has no effect on a stream opened
    * without `receive`.
    */
-  readonly recode: (receive: NonNullable<MediaStreamInit['receive']>, dtmfPayloadType: number | null) => void;
+  readonly setReceiveFormat: (receive: NonNullable<MediaStreamInit['receive']>, dtmfPayloadType: number | null) => void;
   /** Makes the next frame a keyframe, if the script is known to have one. */
   readonly sendKeyframe: () => void;
   /**

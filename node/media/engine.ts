@@ -9,7 +9,7 @@ import { parseRtcp } from '../wire/rtcp.ts';
 import { isRtcp, RTP_HEADER_BYTES, RTP_VERSION, rtpPayloadEnd, rtpPayloadStart } from '../wire/rtp.ts';
 import { DelayLine } from './delay-line.ts';
 import { Demux, type DemuxStream } from './demux.ts';
-import type { Detour } from './engine-detour.ts';
+import type { StreamImpairment } from './engine-detour.ts';
 import { type EnginePort, isRtcpTag, openEnginePort, portOfTag } from './engine-port.ts';
 import {
   BYTES_RECEIVED,
@@ -29,22 +29,22 @@ import {
   SSRC,
   StreamRows,
 } from './engine-rows.ts';
-import { EngineStream, type StreamParts } from './engine-stream.ts';
+import { type EngineShared, EngineStream } from './engine-stream.ts';
 import type { MediaEngine, MediaEngineInit, MediaPort, MediaPortInit, MediaSeries, MediaStream, MediaStreamInit } from './engine-types.ts';
-import { IP_UDP_BYTES, type Lane } from './mile-lane.ts';
+import { type ImpairedDirection, IP_UDP_BYTES } from './mile-lane.ts';
 import { type CompiledScript, compileScript, Pacer } from './pacer.ts';
 import type { PacketNetwork, PacketSink, PayloadStore } from './packet-batch.ts';
 import type { PacketScript } from './packet-script.ts';
 import { ACCEPTED, DUPLICATE, ReceiveTable } from './receive-stats.ts';
 import { RTCP_INTERVAL_MS } from './rtcp-session.ts';
 import { LatenessMeter, SeriesCounts } from './series-counts.ts';
-import { Wheel } from './wheel.ts';
+import { IndexedTimerWheel } from './wheel.ts';
 
 /** Comfort noise (RFC 3389), which peers send during silence even if it was not negotiated. */
 const COMFORT_NOISE = 13;
 const INTERVAL_MS = 5_000;
 /** How far ahead the wheel of periodic tasks is searched. These tasks may run slightly late. */
-const CHORE_HORIZON_MS = 50;
+const TASK_HORIZON_MS = 50;
 /**
  * If 5% of one second's packets are this late, receivers notice the generator's scheduling, because a packet leaves
  * together with the next one. A single 30 ms stall (garbage collection, a busy shared core) affects 3% and shows only
@@ -55,11 +55,11 @@ export const LATENESS_P95_MS_MAX = 20;
 class Engine implements MediaEngine, PacketSink {
   readonly network: PacketNetwork;
   readonly #init: MediaEngineInit;
-  readonly #parts: StreamParts;
+  readonly #shared: EngineShared;
   readonly #pacer: Pacer<PayloadStore>;
   readonly #table = new ReceiveTable();
   readonly #demux = new Demux((stream) => this.#table.lastArrivalMs(stream));
-  readonly #chores: Wheel;
+  readonly #tasks: IndexedTimerWheel;
   readonly #received: Uint8Array;
   readonly #view: DataView;
   readonly #lateness = new LatenessMeter();
@@ -70,7 +70,7 @@ class Engine implements MediaEngine, PacketSink {
   /** Weakly keyed by script, which all streams of a group share, so an entry is freed with its group. */
   readonly #scripts = new WeakMap<PacketScript, CompiledScript<PayloadStore>>();
   readonly #streams: (EngineStream | undefined)[] = [];
-  readonly #detours: (Detour | null)[] = [];
+  readonly #impairments: (StreamImpairment | null)[] = [];
   readonly #freeStreams: number[] = [];
   readonly #ports: (EnginePort | undefined)[] = [];
   readonly #freePorts: number[] = [];
@@ -93,11 +93,11 @@ class Engine implements MediaEngine, PacketSink {
         this.#skipped += count;
       },
     });
-    this.#chores = new Wheel(this.#nowMs);
+    this.#tasks = new IndexedTimerWheel(this.#nowMs);
     this.#received = network.received;
     this.#view = new DataView(this.#received.buffer, this.#received.byteOffset, this.#received.byteLength);
     this.#socketDrops = network.counters().receiveDrops;
-    this.#parts = {
+    this.#shared = {
       nowMs,
       random,
       network,
@@ -105,19 +105,19 @@ class Engine implements MediaEngine, PacketSink {
       table: this.#table,
       rows: this.#rows,
       demux: this.#demux,
-      chores: this.#chores,
+      tasks: this.#tasks,
       intervalMs: init.qualityIntervalMs ?? INTERVAL_MS,
       rtcpIntervalMs: init.rtcpIntervalMs ?? RTCP_INTERVAL_MS,
       line: new DelayLine(network, nowMs),
-      detours: this.#detours,
+      impairments: this.#impairments,
       rtpArrived: (id, { bytes, view }, length, atMs) => {
         if (this.#rows.get(id, IS_RECEIVING) === 1) this.#receiveRtp(id, bytes, view, 0, length, atMs);
       },
       rtcpArrived: (port, bytes, from, atMs) => this.#receiveRtcp(port, bytes, from, atMs),
-      forget: (stream) => this.#forget(stream),
+      removeStream: (stream) => this.#removeStream(stream),
     };
     network.setSink(this);
-    this.#leaveTurns = network.joinTurns((turnMs) => this.#pace(turnMs));
+    this.#leaveTurns = network.addTask((turnMs) => this.#pace(turnMs));
   }
 
   async openPort(init: MediaPortInit): Promise<MediaPort> {
@@ -151,7 +151,7 @@ class Engine implements MediaEngine, PacketSink {
     port.counts = counts;
     const compiled = script === null ? null : this.#compiled(script);
     const id = this.#freeStreams.pop() ?? this.#streams.push(undefined) - 1;
-    const stream = new EngineStream(id, init, counts, countsIndex, compiled, this.#parts);
+    const stream = new EngineStream(id, init, counts, countsIndex, compiled, this.#shared);
     this.#streams[id] = stream;
     this.#streamCount += 1;
     this.network.wake();
@@ -167,14 +167,14 @@ class Engine implements MediaEngine, PacketSink {
     return compiled;
   }
 
-  #forget(stream: EngineStream): void {
+  #removeStream(stream: EngineStream): void {
     const { id } = stream;
     this.#pacer.close(id);
-    this.#chores.remove(id * 2);
-    this.#chores.remove(id * 2 + 1);
+    this.#tasks.remove(id * 2);
+    this.#tasks.remove(id * 2 + 1);
     this.#demux.remove(stream.demuxStream);
     this.#streams[id] = undefined;
-    this.#detours[id] = null;
+    this.#impairments[id] = null;
     this.#freeStreams.push(id);
     this.#streamCount -= 1;
   }
@@ -182,11 +182,11 @@ class Engine implements MediaEngine, PacketSink {
   #pace(nowMs: number): number {
     this.#nowMs = nowMs;
     const nextMs = this.#pacer.advance(nowMs);
-    this.#chores.advance(nowMs, this.#doChore);
-    return Math.min(nextMs, this.#chores.quietUntilMs(CHORE_HORIZON_MS));
+    this.#tasks.advance(nowMs, this.#runTask);
+    return Math.min(nextMs, this.#tasks.quietUntilMs(TASK_HORIZON_MS));
   }
 
-  readonly #doChore = (entry: number, dueMs: number): void => {
+  readonly #runTask = (entry: number, dueMs: number): void => {
     const stream = this.#streams[entry >> 1];
     if ((entry & 1) === 0) stream?.endInterval(dueMs);
     else stream?.sendReport(this.#nowMs);
@@ -214,8 +214,8 @@ class Engine implements MediaEngine, PacketSink {
     counts.packetsSent += 1;
     counts.bytesSent += octets + RTP_HEADER_BYTES + IP_UDP_BYTES;
     if (row[at + IS_UP_IMPAIRED] === 1) {
-      const detour = this.#detours[id] as Detour;
-      return detour.sendStored(markerAndType, sequence, timestamp, packet, octets + RTP_HEADER_BYTES, this.#nowMs - lateMs);
+      const impairment = this.#impairments[id] as StreamImpairment;
+      return impairment.sendStored(markerAndType, sequence, timestamp, packet, octets + RTP_HEADER_BYTES, this.#nowMs - lateMs);
     }
     const { rtpSocket } = this.#ports[row[at + PORT] as number] as EnginePort;
     rtpSocket.push(markerAndType, sequence, timestamp, row[at + SSRC] as number, source, packet, row[at + REMOTE] as number, id);
@@ -246,12 +246,12 @@ class Engine implements MediaEngine, PacketSink {
   }
 
   #divertRtp(id: number, offset: number, length: number, atMs: number): void {
-    const detour = this.#detours[id] as Detour;
+    const impairment = this.#impairments[id] as StreamImpairment;
     const firstWord = this.#view.getInt32(offset);
     const isDigit = ((firstWord >> 16) & 0x7f) === this.#rows.get(id, DTMF_TYPE);
     const isHeaderEnough = firstWord >>> 24 === 0x80 && !isDigit && this.#rows.get(id, IS_PROTECTED) === 0;
-    if (isHeaderEnough) detour.receiveHeader(firstWord, this.#view.getInt32(offset + 4), length, atMs);
-    else detour.rtpIn.carry(detour.down as Lane, this.#received, offset, offset + length, atMs);
+    if (isHeaderEnough) impairment.receiveHeader(firstWord, this.#view.getInt32(offset + 4), length, atMs);
+    else impairment.rtpIn.carry(impairment.down as ImpairedDirection, this.#received, offset, offset + length, atMs);
   }
 
   #receiveRtp(id: number, bytes: Uint8Array, view: DataView, offset: number, wireLength: number, atMs: number): void {
@@ -274,7 +274,7 @@ class Engine implements MediaEngine, PacketSink {
     const payloadType = (bytes[offset + 1] as number) & 0x7f;
     const isDigit = payloadType === row[at + DTMF_TYPE];
     const timestamp = view.getInt32(offset + 4);
-    const isOther = payloadType !== row[at + RECEIVE_TYPE] && this.#streams[id]?.takesPayloadType(payloadType) !== true;
+    const isOther = payloadType !== row[at + RECEIVE_TYPE] && this.#streams[id]?.acceptsPayloadType(payloadType) !== true;
     if (isOther) {
       const isValid = this.#table.isValid(id);
       if (!isValid || payloadType !== COMFORT_NOISE) counts.reject('payload-type');
@@ -301,8 +301,8 @@ class Engine implements MediaEngine, PacketSink {
     const demux = this.#demux;
     const id = demux.learn(port.id, from, ssrc >>> 0, (this.#received[offset + 1] as number) & 0x7f, atMs);
     if (id < 0) {
-      port.counts?.reject(demux.refusal);
-      if (demux.refusal === 'stranger') port.strangeFrom = from;
+      port.counts?.reject(demux.dropReason);
+      if (demux.dropReason === 'stranger') port.unknownSenderIndex = from;
     } else if (demux.isChanged) {
       this.#streams[id]?.counts.reject('ssrc-change');
       this.#table.restart(id);
@@ -312,9 +312,10 @@ class Engine implements MediaEngine, PacketSink {
 
   #routeRtcp(port: EnginePort, offset: number, length: number, from: number, atMs: number): void {
     if (length < 8) return port.counts?.reject('rtcp');
-    const stream = this.#demux.ofReporter(port.id, from, this.#view.getUint32(offset + 4)) ?? this.#firstReportedOn(port, offset, length);
-    const detour = stream === undefined ? null : this.#detours[stream.id];
-    if (detour?.down) detour.rtcpIn.carry(detour.down, this.#received, offset, offset + length, atMs, from);
+    const stream =
+      this.#demux.findByRtcpSender(port.id, from, this.#view.getUint32(offset + 4)) ?? this.#firstReportedOn(port, offset, length);
+    const impairment = stream === undefined ? null : this.#impairments[stream.id];
+    if (impairment?.down) impairment.rtcpIn.carry(impairment.down, this.#received, offset, offset + length, atMs, from);
     else this.#receiveRtcp(port, this.#received.slice(offset, offset + length), from, atMs);
   }
 
@@ -327,7 +328,7 @@ class Engine implements MediaEngine, PacketSink {
   #receiveRtcp(port: EnginePort, copy: Uint8Array, from: number, atMs: number): void {
     let bytes = copy;
     const sender = new DataView(copy.buffer, copy.byteOffset).getUint32(4);
-    const reporter = this.#demux.ofReporter(port.id, from, sender);
+    const reporter = this.#demux.findByRtcpSender(port.id, from, sender);
     const reporting = reporter === undefined ? undefined : this.#streams[reporter.id];
     if (reporting?.srtpReceiver) {
       const opened = reporting.srtpReceiver.unprotectRtcp(bytes, 0, bytes.length);
@@ -356,7 +357,7 @@ class Engine implements MediaEngine, PacketSink {
     if (this.#lateness.takePercentile(95) > LATENESS_P95_MS_MAX) health.taint('media sent late');
     if (this.#skipped > 0) health.taint('media skipped: it was more than 200 ms late');
     this.#skipped = 0;
-    const taint = this.#parts.line.takeTaint();
+    const taint = this.#shared.line.takeTaint();
     if (taint !== null) health.taint(taint);
     const { receiveDrops } = network.counters();
     if (receiveDrops > this.#socketDrops) health.socketDrops(receiveDrops - this.#socketDrops);
@@ -371,7 +372,7 @@ class Engine implements MediaEngine, PacketSink {
     for (const stream of this.#streams) stream?.close();
     this.flush();
     for (const port of this.#ports) port?.close();
-    this.#parts.line.close();
+    this.#shared.line.close();
     this.#leaveTurns();
   }
 }

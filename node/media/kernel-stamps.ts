@@ -11,14 +11,14 @@ const STEP_MS = 2;
 /** A packet stamped before a step waits longer than this only if the generator has stalled. */
 const MISTRUST_MS = 1_000;
 
-export interface Stamps {
+export interface KernelTimestamps {
   /** Must be called after reading a batch and before requesting its timestamps. */
   readonly begin: () => void;
   /** Returns the time from the control message at a word index, or the batch's read time if there is no timestamp. */
   readonly receivedAtMs: (words: Int32Array, controlWord: number) => number;
 }
 
-export function createStamps(calls: LinuxCalls, nowMs: () => number): Stamps {
+export function createKernelTimestamps(calls: LinuxCalls, nowMs: () => number): KernelTimestamps {
   const time = createArena(calls, 16);
   const timeAddress = time.addressOf(0);
   let batchMs = 0;

@@ -3,7 +3,7 @@
 // given seed and packet sequence; delay-line.ts holds the packets until they are due.
 
 import { mix32 } from '../base/rng.ts';
-import type { Conditions } from '../plan/impairment.ts';
+import type { LinkConditions } from '../plan/impairment.ts';
 
 /** Header overhead of a datagram on the wire: 20 bytes for IPv4 and 8 for UDP. */
 export const IP_UDP_BYTES = 28;
@@ -19,12 +19,12 @@ const CLEARING_MS = 200;
 /** After this many burst periods without a packet, the burst state is sampled afresh. */
 const BURSTS_REMEMBERED = 10;
 
-export class Lane {
+export class ImpairedDirection {
   /** Due time of the last packet passed. As a return value, it would be boxed on the heap for every packet. */
   dueMs = Number.NaN;
   /** False if the last packet can be delivered immediately. */
   mustWait = false;
-  #conditions: Conditions;
+  #conditions: LinkConditions;
   /** State of an inline splitmix32. A separate generator object would cost three more cache lines per packet. */
   #random: number;
   #isInBurst = false;
@@ -35,7 +35,7 @@ export class Lane {
   #freeMs = Number.NEGATIVE_INFINITY;
   #lastDueMs = Number.NEGATIVE_INFINITY;
 
-  constructor(conditions: Conditions, seed: number) {
+  constructor(conditions: LinkConditions, seed: number) {
     this.#conditions = conditions;
     this.#random = seed | 0;
   }
@@ -45,7 +45,7 @@ export class Lane {
     return this.#lastDueMs + CLEARING_MS;
   }
 
-  change(conditions: Conditions): void {
+  change(conditions: LinkConditions): void {
     if (conditions.bursts !== this.#conditions.bursts) this.#flipMs = Number.NEGATIVE_INFINITY;
     this.#conditions = conditions;
     this.#redrawMs = Number.NEGATIVE_INFINITY;
@@ -78,7 +78,7 @@ export class Lane {
   }
 
   /** The two-state Gilbert-Elliott model, with exponentially distributed durations. */
-  #flip({ everyMs, lengthMs }: NonNullable<Conditions['bursts']>, atMs: number): void {
+  #flip({ everyMs, lengthMs }: NonNullable<LinkConditions['bursts']>, atMs: number): void {
     if (atMs - this.#flipMs > everyMs * BURSTS_REMEMBERED) {
       this.#isInBurst = !this.#happens(lengthMs / everyMs);
       this.#flipMs = atMs;
@@ -89,8 +89,8 @@ export class Lane {
     }
   }
 
-  #happens(share: number): boolean {
-    return this.#draw() < share;
+  #happens(probability: number): boolean {
+    return this.#draw() < probability;
   }
 
   #draw(): number {

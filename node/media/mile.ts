@@ -4,25 +4,25 @@
 
 import type { Clock } from '../base/clock.ts';
 import { hashInts } from '../base/rng.ts';
-import { type Conditions, type Impairment, WAIT_MS_MAX } from '../plan/impairment.ts';
-import { Lane } from './mile-lane.ts';
+import { type Impairment, type LinkConditions, WAIT_MS_MAX } from '../plan/impairment.ts';
+import { ImpairedDirection } from './mile-lane.ts';
 
-export interface MileWatcher {
+export interface ImpairedLinkWatcher {
   /** Called when a direction may have become impaired or clear. */
-  mileChanged(mile: Mile): void;
+  onLinkChanged(link: ImpairedLink): void;
 }
 
 const DIRECTIONS = ['up', 'down'] as const;
-const CLEAR: Conditions = { loss: 0, bursts: null, delayMs: 0, jitterMs: 0, reorder: 0, duplicate: 0, rateBps: null, queueMs: 0 };
+const CLEAR: LinkConditions = { loss: 0, bursts: null, delayMs: 0, jitterMs: 0, reorder: 0, duplicate: 0, rateBps: null, queueMs: 0 };
 
-export class Mile {
-  up: Lane | null = null;
-  down: Lane | null = null;
+export class ImpairedLink {
+  up: ImpairedDirection | null = null;
+  down: ImpairedDirection | null = null;
   /** True while the endpoint's connections are being cut. Anything that closes then skips its graceful teardown. */
   isCut = false;
   readonly #clock: Pick<Clock, 'nowMs' | 'at'>;
   readonly #seed: number;
-  #watchers: readonly MileWatcher[] = [];
+  #watchers: readonly ImpairedLinkWatcher[] = [];
   #changes = 0;
 
   constructor(clock: Pick<Clock, 'nowMs' | 'at'>, seed: number) {
@@ -37,21 +37,21 @@ export class Mile {
       const all = impairments.flatMap((impairment) => impairment[direction] ?? []);
       if (all.length === 0) this.#clear(direction, change);
       else {
-        const conditions = all.reduce(together);
-        this[direction] ??= new Lane(conditions, hashInts(this.#seed, index, change));
+        const conditions = all.reduce(combine);
+        this[direction] ??= new ImpairedDirection(conditions, hashInts(this.#seed, index, change));
         this[direction].change(conditions);
       }
     }
-    this.#tell();
+    this.#notify();
   }
 
   /** The watcher is also notified immediately. */
-  watch(watcher: MileWatcher): void {
+  watch(watcher: ImpairedLinkWatcher): void {
     this.#watchers = [...this.#watchers, watcher];
-    watcher.mileChanged(this);
+    watcher.onLinkChanged(this);
   }
 
-  unwatch(watcher: MileWatcher): void {
+  unwatch(watcher: ImpairedLinkWatcher): void {
     this.#watchers = this.#watchers.filter((each) => each !== watcher);
   }
 
@@ -62,20 +62,20 @@ export class Mile {
     this.#clock.at(Math.max(this.#clock.nowMs(), lane.emptyMs), () => {
       if (change !== this.#changes) return;
       this[direction] = null;
-      this.#tell();
+      this.#notify();
     });
   }
 
-  #tell(): void {
-    for (const watcher of this.#watchers) watcher.mileChanged(this);
+  #notify(): void {
+    for (const watcher of this.#watchers) watcher.onLinkChanged(this);
   }
 }
 
 const either = (one: number, other: number): number => 1 - (1 - one) * (1 - other);
-const lostInBursts = ({ bursts }: Conditions): number => (bursts === null ? 0 : (bursts.loss * bursts.lengthMs) / bursts.everyMs);
+const lostInBursts = ({ bursts }: LinkConditions): number => (bursts === null ? 0 : (bursts.loss * bursts.lengthMs) / bursts.everyMs);
 
 /** Combines two impairments in series. Only the worse burst model is kept. */
-function together(one: Conditions, other: Conditions): Conditions {
+function combine(one: LinkConditions, other: LinkConditions): LinkConditions {
   const narrower = (one.rateBps ?? Number.POSITIVE_INFINITY) <= (other.rateBps ?? Number.POSITIVE_INFINITY) ? one : other;
   return {
     loss: either(one.loss, other.loss),

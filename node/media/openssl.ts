@@ -8,20 +8,20 @@ import type Koffi from 'koffi';
 import { assert } from '../base/assert.ts';
 import { keyedStates } from '../wire/srtp-auth.ts';
 import {
-  type CipherMaker,
+  type CipherFactory,
   deriveKeys,
   type PacketCipher,
   portableCipher,
   type SessionKeys,
-  SUITES,
-  type Suite,
+  SRTP_SUITES,
+  type SrtpSuite,
 } from '../wire/srtp-cipher.ts';
 import { loadKoffi } from './udp-linux-calls.ts';
 
 /** The result of a completed handshake. */
 export interface DtlsSession {
   /** Null if the peers have no SRTP profile in common. */
-  readonly suite: Suite | null;
+  readonly suite: SrtpSuite | null;
   /** Both keys and then both salts, the client's first (RFC 5764, 4.2). Sized for the longest suite. */
   readonly keyingMaterial: Uint8Array;
   /** DER-encoded. */
@@ -29,7 +29,7 @@ export interface DtlsSession {
   /** The master secret (48 bytes), the server random and the client random (32 bytes each). */
   readonly secrets: Uint8Array;
   /** A prepared close_notify record, to send on leaving. */
-  readonly farewell: Uint8Array;
+  readonly closeNotify: Uint8Array;
 }
 
 export interface DtlsStep {
@@ -47,11 +47,11 @@ export interface DtlsHandshake {
 }
 
 export interface OpenSsl {
-  readonly cipher: CipherMaker;
+  readonly cipher: CipherFactory;
   /** Returns the process's self-signed certificate, DER-encoded. */
   certificate(): Uint8Array;
   /** `suites` is in order of preference. */
-  handshake(isClient: boolean, suites: readonly Suite[]): DtlsHandshake;
+  handshake(isClient: boolean, suites: readonly SrtpSuite[]): DtlsHandshake;
 }
 
 export const DTLS_MTU_BYTES = 1_200;
@@ -149,7 +149,7 @@ const SSL_VERIFY_PEER = 1;
 const SSL_VERIFY_FAIL_IF_NO_PEER_CERT = 2;
 const X509_VERSION_3 = 2;
 
-const PROFILES: Readonly<Record<Suite, string>> = {
+const PROFILES: Readonly<Record<SrtpSuite, string>> = {
   AEAD_AES_128_GCM: 'SRTP_AEAD_AES_128_GCM',
   AES_CM_128_HMAC_SHA1_80: 'SRTP_AES128_CM_SHA1_80',
 };
@@ -158,8 +158,8 @@ const GROUPS = Buffer.from('X25519:P-256:P-384\0');
 const EXPORTER_LABEL = 'EXTRACTOR-dtls_srtp';
 const DAY_S = 86_400;
 /** OpenSSL waits one second before retransmitting a flight, which would dominate the join time. Browsers also wait less. */
-const REPEAT_US_FIRST = 250_000;
-const REPEAT_US_MAX = 8_000_000;
+const RETRANSMIT_US_FIRST = 250_000;
+const RETRANSMIT_US_MAX = 8_000_000;
 
 /** Offsets in the scratch memory, one per purpose. */
 const IV = 0;
@@ -188,7 +188,7 @@ export function openSsl(): OpenSsl | string {
 }
 
 /** Returns OpenSSL's ciphers if available. Otherwise returns the portable AES counter mode, which costs several times as much. */
-export function quickestCipher(): CipherMaker {
+export function fastestCipher(): CipherFactory {
   const library = openSsl();
   return typeof library === 'string' ? portableCipher : library.cipher;
 }
@@ -205,33 +205,33 @@ function load(): OpenSsl | string {
     });
     c = Object.fromEntries(calls) as Calls;
     scratchAt = addressOf(scratch);
-    proveGalois();
-    proveCounter();
+    selfTestGcm();
+    selfTestCounterMode();
   } catch (error) {
     return `the OpenSSL in this Node.js binary cannot be used (${(error as Error).message})`;
   }
   let identity: Identity | undefined;
   const ours = (): Identity => (identity ??= createIdentity());
   return {
-    cipher: (suite, keys, isRtcp) => (suite === 'AEAD_AES_128_GCM' ? new GaloisCipher(keys, isRtcp) : new CounterCipher(keys)),
+    cipher: (suite, keys, isRtcp) => (suite === 'AEAD_AES_128_GCM' ? new GcmCipher(keys, isRtcp) : new CounterCipher(keys)),
     certificate: () => ours().certificate,
     handshake: (isClient, suites) => new Handshake(ours(), isClient, suites),
   };
 }
 
 /** RFC 7714, 16.1.1. */
-function proveGalois(): void {
+function selfTestGcm(): void {
   const keys = { cipher: Uint8Array.from({ length: 16 }, (_, at) => at), salt: Buffer.from('Quid pro quo'), auth: new Uint8Array() };
   const packet = Buffer.alloc(66);
   packet.write('8040f17b8041f8d35501a0b2', 'hex');
   packet.write('Gallia est omnis divisa in partes tres', 12);
-  new GaloisCipher(keys, false).seal(packet, 0, 12, 50, 0x5501a0b2, 0xf17b, 0, 50);
+  new GcmCipher(keys, false).seal(packet, 0, 12, 50, 0x5501a0b2, 0xf17b, 0, 50);
   const sealed = 'f24de3a3fb34de6cacba861c9d7e4bcabe633bd50d294e6f42a5f47a51c7d19b36de3adf8833899d7f27beb16a9152cf765ee4390cce';
   assert(packet.toString('hex', 12) === sealed, 'it fails the test vector of RFC 7714');
 }
 
 /** The cipher relies on a structure layout, so it is compared with the portable implementation. */
-function proveCounter(): void {
+function selfTestCounterMode(): void {
   const { rtp } = deriveKeys(new Uint8Array(30));
   const sealedBy = (cipher: PacketCipher): Buffer => {
     const packet = Buffer.alloc(110);
@@ -293,33 +293,33 @@ function writeIv(salt: Uint8Array, ssrc: number, index: number): void {
   for (let at = 0; at < length; at++) scratch[IV + at] = (scratch[IV + at] as number) ^ (salt[at] as number);
 }
 
-const GALOIS = SUITES.AEAD_AES_128_GCM;
-const COUNTER = SUITES.AES_CM_128_HMAC_SHA1_80;
+const GCM = SRTP_SUITES.AEAD_AES_128_GCM;
+const COUNTER = SRTP_SUITES.AES_CM_128_HMAC_SHA1_80;
 
-class GaloisCipher implements PacketCipher {
+class GcmCipher implements PacketCipher {
   readonly #context: number;
   readonly #salt: Uint8Array;
   readonly #isRtcp: boolean;
 
   constructor(keys: SessionKeys, isRtcp: boolean) {
     this.#context = cipherContext(this, c.EVP_aes_128_gcm(), keys.cipher);
-    this.#salt = keys.salt.slice(0, GALOIS.saltBytes);
+    this.#salt = keys.salt.slice(0, GCM.saltBytes);
     this.#isRtcp = isRtcp;
   }
 
   seal(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): void {
-    const at = checkedAddress(bytes, start, payload, end, tagAt, GALOIS.tagBytes);
+    const at = checkedAddress(bytes, start, payload, end, tagAt, GCM.tagBytes);
     writeIv(this.#salt, ssrc, index);
     this.#crypt(1, at + start, payload - start, end - payload, suffix);
     c.EVP_CipherFinal_ex(this.#context, scratchAt + DIGEST, scratchAt + WRITTEN);
-    c.EVP_CIPHER_CTX_ctrl(this.#context, EVP_CTRL_AEAD_GET_TAG, GALOIS.tagBytes, at + tagAt);
+    c.EVP_CIPHER_CTX_ctrl(this.#context, EVP_CTRL_AEAD_GET_TAG, GCM.tagBytes, at + tagAt);
   }
 
   open(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number) {
-    const at = checkedAddress(bytes, start, payload, end, tagAt, GALOIS.tagBytes);
+    const at = checkedAddress(bytes, start, payload, end, tagAt, GCM.tagBytes);
     writeIv(this.#salt, ssrc, index);
     this.#crypt(0, at + start, payload - start, end - payload, suffix);
-    c.EVP_CIPHER_CTX_ctrl(this.#context, EVP_CTRL_AEAD_SET_TAG, GALOIS.tagBytes, at + tagAt);
+    c.EVP_CIPHER_CTX_ctrl(this.#context, EVP_CTRL_AEAD_SET_TAG, GCM.tagBytes, at + tagAt);
     if (c.EVP_CipherFinal_ex(this.#context, scratchAt + DIGEST, scratchAt + WRITTEN) === 1) return true;
     c.ERR_clear_error();
     return false;
@@ -396,7 +396,7 @@ class CounterCipher implements PacketCipher {
 interface Identity {
   readonly context: number;
   readonly certificate: Uint8Array;
-  readonly repeatCallback: number;
+  readonly retransmitCallback: number;
 }
 
 /** Returns a pointer to a pointer to `bytes`, as the DER functions require. */
@@ -445,9 +445,9 @@ function createIdentity(): Identity {
   const passes = callbackOf(['int64', 'int64'], () => 1);
   c.SSL_CTX_set_cert_verify_callback(context, passes, 0);
   c.SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, 0);
-  const repeatCallback = callbackOf(['int64', 'int'], (_, lastUs) => Math.min(REPEAT_US_MAX, 2 * lastUs || REPEAT_US_FIRST));
+  const retransmitCallback = callbackOf(['int64', 'int'], (_, lastUs) => Math.min(RETRANSMIT_US_MAX, 2 * lastUs || RETRANSMIT_US_FIRST));
   c.ERR_clear_error();
-  return { context, certificate: derOf(certificate), repeatCallback };
+  return { context, certificate: derOf(certificate), retransmitCallback };
 }
 
 class Handshake implements DtlsHandshake {
@@ -455,16 +455,16 @@ class Handshake implements DtlsHandshake {
   #ssl: number;
   readonly #input = must(c.BIO_new(c.BIO_s_mem()));
   readonly #output = must(c.BIO_new(c.BIO_s_mem()));
-  readonly #suites: readonly Suite[];
+  readonly #suites: readonly SrtpSuite[];
 
-  constructor(identity: Identity, isClient: boolean, suites: readonly Suite[]) {
+  constructor(identity: Identity, isClient: boolean, suites: readonly SrtpSuite[]) {
     const ssl = must(c.SSL_new(identity.context));
     this.#ssl = ssl;
     this.#suites = suites;
     c.SSL_set_bio(ssl, this.#input, this.#output);
     c.SSL_ctrl(ssl, SSL_CTRL_SET_MTU, DTLS_MTU_BYTES, 0);
     c.SSL_set_tlsext_use_srtp(ssl, suites.map((suite) => PROFILES[suite]).join(':'));
-    c.DTLS_set_timer_cb(ssl, identity.repeatCallback);
+    c.DTLS_set_timer_cb(ssl, identity.retransmitCallback);
     if (isClient) c.SSL_set_connect_state(ssl);
     else c.SSL_set_accept_state(ssl);
   }
@@ -511,6 +511,6 @@ class Handshake implements DtlsHandshake {
     const peerCertificate = derOf(c.SSL_get0_peer_certificate(ssl));
     c.SSL_shutdown(ssl);
     const suite = this.#suites.find((each) => PROFILES[each] === name) ?? null;
-    return { suite, keyingMaterial, peerCertificate, secrets, farewell: this.#written() };
+    return { suite, keyingMaterial, peerCertificate, secrets, closeNotify: this.#written() };
   }
 }

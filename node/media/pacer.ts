@@ -4,7 +4,7 @@
 // no loss. The pacer does no I/O: time is passed in, and packets go to a callback.
 
 import { type PacketScript, scriptBitsPerSecond } from './packet-script.ts';
-import { Wheel } from './wheel.ts';
+import { IndexedTimerWheel } from './wheel.ts';
 
 /**
  * The pacer catches up after a shorter stall, as a phone's operating system would. Catching up after a longer one would
@@ -87,7 +87,7 @@ export interface PacedStream<Source> {
 export class Pacer<Source> {
   readonly #output: PacerOutput<Source>;
   /** Two entries per stream: one for its script and one for `wakeAt`. */
-  readonly #wheel: Wheel;
+  readonly #wheel: IndexedTimerWheel;
   readonly #scripts: (CompiledScript<Source> | null)[] = [];
   #doubles = new Float64Array(0);
   #ints = new Int32Array(0);
@@ -96,7 +96,7 @@ export class Pacer<Source> {
   #nowMs: number;
 
   constructor(nowMs: number, output: PacerOutput<Source>) {
-    this.#wheel = new Wheel(nowMs);
+    this.#wheel = new IndexedTimerWheel(nowMs);
     this.#output = output;
     this.#nowMs = nowMs;
   }

@@ -36,7 +36,7 @@ export interface PacketSocketInit {
    * Coalesces consecutive `send` calls with the same size and address into one kernel operation where possible (UDP
    * GSO). The wire format is unchanged, but local captures and packet filters see the coalesced packet.
    */
-  readonly sendsTrains?: boolean;
+  readonly usesGso?: boolean;
 }
 
 export interface PacketSocket {
@@ -64,7 +64,7 @@ export interface PacketSocket {
 }
 
 /** A task of the network loop. It does what is due at `nowMs` and returns its next due time, or Infinity if it will call `wake` instead. */
-export type TurnPart = (nowMs: number) => number;
+export type NetworkTask = (nowMs: number) => number;
 
 export interface PacketNetwork extends UdpNetwork {
   /** The buffer that the sink's offsets refer to. */
@@ -80,9 +80,9 @@ export interface PacketNetwork extends UdpNetwork {
    */
   readonly senderAt: (offset: number) => NetAddress | null;
   /** Adds a task to the loop and returns a function that removes it. */
-  readonly joinTurns: (part: TurnPart) => () => void;
+  readonly addTask: (task: NetworkTask) => () => void;
   /** Requests a pass immediately, because something became due earlier than the tasks reported. */
   readonly wake: () => void;
   /** Runs one pass: tasks, receiving, sending. The network calls it automatically, and benchmarks call it in a tight loop. */
-  readonly turn: () => void;
+  readonly runPass: () => void;
 }

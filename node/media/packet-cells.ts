@@ -18,11 +18,11 @@ export class PacketCells {
   readonly #free = new Int32Array(stepsOf(CELL_BYTES_MAX) + 1).fill(NO_ROOM);
 
   /** Copies bytes[start, end) and returns the cell, or NO_ROOM. */
-  keep(bytes: Uint8Array, start: number, end: number): number {
+  store(bytes: Uint8Array, start: number, end: number): number {
     if (end - start > CELL_BYTES_MAX) return NO_ROOM;
     const steps = stepsOf(end - start);
     let cell = this.#free[steps] as number;
-    if (cell === NO_ROOM) cell = this.#cut(steps * STEP_BYTES);
+    if (cell === NO_ROOM) cell = this.#allocate(steps * STEP_BYTES);
     else this.#free[steps] = this.#bytes.readInt32LE(cell);
     // Unlike `set`, `copy` needs no subarray view.
     if (cell !== NO_ROOM) Buffer.prototype.copy.call(bytes, this.#bytes, cell, start, end);
@@ -39,7 +39,7 @@ export class PacketCells {
     this.#free[steps] = cell;
   }
 
-  #cut(cellBytes: number): number {
+  #allocate(cellBytes: number): number {
     const cell = this.#used;
     if (cell + cellBytes > BYTES_MAX) return NO_ROOM;
     this.#used += cellBytes;

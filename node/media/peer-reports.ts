@@ -4,14 +4,14 @@
 import { RTCP_INTERVAL_MS } from './rtcp-session.ts';
 
 /** Multiple of the mean report interval, which is randomized by up to 50% (RFC 3550, 6.3.1). */
-const OVERDUE = 1.6;
+const OVERDUE_FACTOR = 1.6;
 
 export class PeerReports {
   #count = 0;
   #firstMs = 0;
   #lastMs = 0;
 
-  take(atMs: number): void {
+  record(atMs: number): void {
     if (this.#count === 0) this.#firstMs = atMs;
     // One datagram may contain several reports.
     else if (atMs === this.#lastMs) return;
@@ -19,14 +19,14 @@ export class PeerReports {
     this.#lastMs = atMs;
   }
 
-  forget(): void {
+  reset(): void {
     this.#count = 0;
   }
 
   /** Returns the time since the last report if the next one is overdue, and 0 otherwise. */
-  goneMs(nowMs: number): number {
+  overdueMs(nowMs: number): number {
     if (this.#count < 2) return 0;
-    const usualMs = Math.max(RTCP_INTERVAL_MS, (this.#lastMs - this.#firstMs) / (this.#count - 1));
-    return nowMs - this.#lastMs > OVERDUE * usualMs ? nowMs - this.#lastMs : 0;
+    const intervalMs = Math.max(RTCP_INTERVAL_MS, (this.#lastMs - this.#firstMs) / (this.#count - 1));
+    return nowMs - this.#lastMs > OVERDUE_FACTOR * intervalMs ? nowMs - this.#lastMs : 0;
   }
 }

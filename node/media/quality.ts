@@ -12,7 +12,7 @@ import { WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import type { ReceiveTable } from './receive-stats.ts';
 
 /** A shorter partial interval has too few packets for a meaningful ratio. */
-const REST_MS_MIN = 1_000;
+const PARTIAL_INTERVAL_MS_MIN = 1_000;
 /** Maximum packet interval of audio. If fewer packets are missing than this implies, the sender had paused. */
 const PACKET_MS_MAX = 60;
 
@@ -26,14 +26,14 @@ export interface QualityInit {
   readonly onMos: ((mos: number) => void) | undefined;
 }
 
-export interface IntervalFacts {
+export interface IntervalInputs {
   readonly atMs: number;
   /** Stream totals: bytes on the wire (modulo 2^32), and packets dropped at its socket. */
   readonly bytes: number;
   readonly socketDrops: number;
   readonly roundTripMs: number | null;
   /** Time since the peer's last RTCP report if the next is overdue, and 0 otherwise. */
-  readonly peerGoneMs: number;
+  readonly rtcpOverdueMs: number;
 }
 
 export class QualityMeter {
@@ -58,9 +58,9 @@ export class QualityMeter {
   }
 
   /** Starts measuring, or resumes after a hold. */
-  begin(facts: IntervalFacts): void {
+  begin(inputs: IntervalInputs): void {
     this.#settleSilence(false);
-    this.#next(facts);
+    this.#next(inputs);
   }
 
   /** Treats the current silence as an outage, going back at most `forMsMax`. */
@@ -70,7 +70,7 @@ export class QualityMeter {
     this.#settleSilence(true);
   }
 
-  #next({ atMs, bytes, socketDrops }: IntervalFacts): void {
+  #next({ atMs, bytes, socketDrops }: IntervalInputs): void {
     const { table, row } = this.#init;
     this.#startMs = atMs;
     this.#expected = table.expected(row);
@@ -80,17 +80,17 @@ export class QualityMeter {
   }
 
   /** Records the interval that ends now, and starts the next. */
-  end(facts: IntervalFacts): void {
-    this.#record(facts);
-    this.#next(facts);
+  end(inputs: IntervalInputs): void {
+    this.#record(inputs);
+    this.#next(inputs);
   }
 
   /** Records a partial interval, if it is long enough. */
-  endEarly(facts: IntervalFacts): void {
-    if (facts.atMs - this.#startMs >= REST_MS_MIN) this.end(facts);
+  endEarly(inputs: IntervalInputs): void {
+    if (inputs.atMs - this.#startMs >= PARTIAL_INTERVAL_MS_MIN) this.end(inputs);
   }
 
-  #record({ atMs, bytes, socketDrops, roundTripMs, peerGoneMs }: IntervalFacts): void {
+  #record({ atMs, bytes, socketDrops, roundTripMs, rtcpOverdueMs }: IntervalInputs): void {
     const { table, row, series, codec } = this.#init;
     const elapsedMs = atMs - this.#startMs;
     if (elapsedMs <= 0) return;
@@ -103,8 +103,8 @@ export class QualityMeter {
       this.#silentCount += 1;
       this.#silentMs += elapsedMs;
       // While the peer still sent reports, its silence was a pause.
-      if (peerGoneMs > 0) this.#limitSilence(peerGoneMs);
-      if (peerGoneMs > 0 || this.#isLost) this.#settleSilence(true);
+      if (rtcpOverdueMs > 0) this.#limitSilence(rtcpOverdueMs);
+      if (rtcpOverdueMs > 0 || this.#isLost) this.#settleSilence(true);
       return;
     }
     this.#settleSilence(!hasDropped && (expected - received) * PACKET_MS_MAX >= this.#silentMs);
@@ -118,15 +118,15 @@ export class QualityMeter {
     series.lost.add(false, expected - lost);
     series.lossShare.record(lost / expected);
     if (codec === null) return;
-    this.#score(mosOf({ codec, lossShare: lost / expected, oneWayDelayMs: (roundTripMs ?? 0) / 2, jitterMs }));
+    this.#score(mosOf({ codec, lossRatio: lost / expected, oneWayDelayMs: (roundTripMs ?? 0) / 2, jitterMs }));
   }
 
   #recordBitrate(bytes: number, packets: number, elapsedMs: number): void {
     const { series, expectedBitsPerSecond, expectedPacketsPerSecond = 0 } = this.#init;
     if (expectedBitsPerSecond === null) return;
     const headerBytes = expectedPacketsPerSecond === 0 ? 0 : WIRE_OVERHEAD_BYTES;
-    const promisedBytes = ((expectedBitsPerSecond / 8 - expectedPacketsPerSecond * headerBytes) * elapsedMs) / 1000;
-    if (promisedBytes > 0) series.bitrateShare.record(Math.max(0, bytes - packets * headerBytes) / promisedBytes);
+    const expectedBytes = ((expectedBitsPerSecond / 8 - expectedPacketsPerSecond * headerBytes) * elapsedMs) / 1000;
+    if (expectedBytes > 0) series.bitrateShare.record(Math.max(0, bytes - packets * headerBytes) / expectedBytes);
   }
 
   #limitSilence(ms: number): void {

@@ -100,7 +100,7 @@ export class ReceiveTable {
     const at = row * INTS;
     this.gapMs = 0;
     const state = ints[at + STATE] as number;
-    if (state !== VALID) return this.#prove(row, state, sequence, timestamp, atMs);
+    if (state !== VALID) return this.#validate(row, state, sequence, timestamp, atMs);
     const ahead = (sequence - (ints[at + MAX] as number)) & 0xffff;
     let outcome = ACCEPTED;
     if (ahead === 0) return this.#duplicate(at);
@@ -123,7 +123,7 @@ export class ReceiveTable {
       if (outcome !== REORDERED) return outcome;
     }
     ints[at + RECEIVED_COUNT] = (ints[at + RECEIVED_COUNT] as number) + 1;
-    if (hasTiming) this.#time(row, timestamp, atMs);
+    if (hasTiming) this.#updateTiming(row, timestamp, atMs);
     return outcome;
   }
 
@@ -133,7 +133,7 @@ export class ReceiveTable {
     this.#ints[row * INTS + STATE] = EMPTY;
   }
 
-  #prove(row: number, state: number, sequence: number, timestamp: number, atMs: number): number {
+  #validate(row: number, state: number, sequence: number, timestamp: number, atMs: number): number {
     const ints = this.#ints;
     const at = row * INTS;
     if (state === PROBATION && sequence === (((ints[at + MAX] as number) + 1) & 0xffff)) {
@@ -143,7 +143,7 @@ export class ReceiveTable {
       ints[at + STATE] = VALID;
       ints[at + RECEIVED_COUNT] = (ints[at + RECEIVED_COUNT] as number) + 2;
       this.firstMs = this.lastArrivalMs(row);
-      this.#time(row, timestamp, atMs);
+      this.#updateTiming(row, timestamp, atMs);
       return VALIDATED;
     }
     this.#begin(row, sequence, timestamp, atMs);
@@ -202,7 +202,7 @@ export class ReceiveTable {
   }
 
   /** Updates the jitter from the difference in transit times (A.8), and detects gaps. */
-  #time(row: number, timestamp: number, atMs: number): void {
+  #updateTiming(row: number, timestamp: number, atMs: number): void {
     const ints = this.#ints;
     const doubles = this.#doubles;
     const at = row * INTS;

@@ -10,7 +10,7 @@ export const RTCP_INTERVAL_MS = 5_000;
  * RTCP's fraction of the session bandwidth (6.2), the approximate report size with IP and UDP headers, and the number
  * of session members.
  */
-const BANDWIDTH_SHARE = 0.05;
+const BANDWIDTH_FRACTION = 0.05;
 const REPORT_BYTES = 130;
 const MEMBERS = 2;
 /** The compact NTP unit is 1/65536 s. */
@@ -22,9 +22,9 @@ const ROUND_TRIP_MS_MAX = 60_000;
  * Returns the delay until the next report: the deterministic interval times 0.5 to 1.5 (6.3.1). The minimum is halved
  * for the first report.
  */
-export function rtcpDelayMs(leastMs: number, bitsPerSecond: number, isFirst: boolean, random: number): number {
-  const byBandwidthMs = bitsPerSecond > 0 ? (MEMBERS * REPORT_BYTES * 8 * 1000) / (bitsPerSecond * BANDWIDTH_SHARE) : 0;
-  const leastNowMs = isFirst ? leastMs / 2 : leastMs;
+export function rtcpDelayMs(minMs: number, bitsPerSecond: number, isFirst: boolean, random: number): number {
+  const byBandwidthMs = bitsPerSecond > 0 ? (MEMBERS * REPORT_BYTES * 8 * 1000) / (bitsPerSecond * BANDWIDTH_FRACTION) : 0;
+  const leastNowMs = isFirst ? minMs / 2 : minMs;
   return Math.max(leastNowMs, byBandwidthMs) * (0.5 + random);
 }
 
@@ -32,7 +32,7 @@ export function rtcpDelayMs(leastMs: number, bitsPerSecond: number, isFirst: boo
 export const compactNtp = (ms: number): number => Math.floor(ms * UNITS_PER_MS) % 0x1_0000_0000;
 
 /** The stream state needed to build a report. */
-export interface ReportFacts {
+export interface RtcpReportInputs {
   readonly nowMs: number;
   readonly ssrc: number;
   readonly cname: string;
@@ -49,15 +49,15 @@ export interface ReportFacts {
   } | null;
 }
 
-export function senderReport(facts: Omit<ReportFacts, 'cname' | 'received'>, reports: readonly ReportBlock[]): SenderReport {
+export function senderReport(inputs: Omit<RtcpReportInputs, 'cname' | 'received'>, reports: readonly ReportBlock[]): SenderReport {
   return {
     type: 'sr',
-    ssrc: facts.ssrc,
-    ntpSeconds: Math.floor(facts.nowMs / 1000) % 0x1_0000_0000,
-    ntpFraction: Math.floor((facts.nowMs % 1000) * (0x1_0000_0000 / 1000)),
-    rtpTimestamp: facts.rtpTimestamp,
-    packetCount: facts.packetsSent,
-    octetCount: facts.octetsSent,
+    ssrc: inputs.ssrc,
+    ntpSeconds: Math.floor(inputs.nowMs / 1000) % 0x1_0000_0000,
+    ntpFraction: Math.floor((inputs.nowMs % 1000) * (0x1_0000_0000 / 1000)),
+    rtpTimestamp: inputs.rtpTimestamp,
+    packetCount: inputs.packetsSent,
+    octetCount: inputs.octetsSent,
     reports,
   };
 }
@@ -72,26 +72,26 @@ export class RtcpSession {
   roundTripMs: number | null = null;
 
   /** Builds a sender report if anything was sent since the last one, or else a receiver report, followed by the CNAME. */
-  report(facts: ReportFacts): Uint8Array {
-    return writeRtcp(this.#parts(facts));
+  report(inputs: RtcpReportInputs): Uint8Array {
+    return writeRtcp(this.#parts(inputs));
   }
 
   /** Builds the final report, with a BYE. */
-  goodbye(facts: ReportFacts): Uint8Array {
-    return writeRtcp([...this.#parts(facts), { type: 'bye', ssrcs: [facts.ssrc], reason: null }]);
+  bye(inputs: RtcpReportInputs): Uint8Array {
+    return writeRtcp([...this.#parts(inputs), { type: 'bye', ssrcs: [inputs.ssrc], reason: null }]);
   }
 
-  #parts(facts: ReportFacts): RtcpPacket[] {
-    const { ssrc, nowMs, packetsSent } = facts;
-    const reports = facts.received === null ? [] : [this.block(facts.received, nowMs)];
+  #parts(inputs: RtcpReportInputs): RtcpPacket[] {
+    const { ssrc, nowMs, packetsSent } = inputs;
+    const reports = inputs.received === null ? [] : [this.block(inputs.received, nowMs)];
     const isSender = packetsSent > this.#packetsSentPrior;
     this.#packetsSentPrior = packetsSent;
-    const report: RtcpPacket = isSender ? senderReport(facts, reports) : { type: 'rr', ssrc, reports };
-    return [report, { type: 'sdes', chunks: [{ ssrc, items: [{ type: SDES_CNAME, text: facts.cname }] }] }];
+    const report: RtcpPacket = isSender ? senderReport(inputs, reports) : { type: 'rr', ssrc, reports };
+    return [report, { type: 'sdes', chunks: [{ ssrc, items: [{ type: SDES_CNAME, text: inputs.cname }] }] }];
   }
 
   /** Builds the report block for an incoming stream. The fraction lost covers the time since the previous block. */
-  block({ ssrc, expected, received, highestSequence, jitterTicks }: NonNullable<ReportFacts['received']>, nowMs: number): ReportBlock {
+  block({ ssrc, expected, received, highestSequence, jitterTicks }: NonNullable<RtcpReportInputs['received']>, nowMs: number): ReportBlock {
     const expectedNow = expected - this.#expectedPrior;
     const lostNow = expectedNow - (received - this.#receivedPrior);
     this.#expectedPrior = expected;
@@ -108,25 +108,25 @@ export class RtcpSession {
   }
 
   /** Handles a sender report from the peer. */
-  takeSenderReport({ ntpSeconds, ntpFraction }: SenderReport, atMs: number): void {
+  onSenderReport({ ntpSeconds, ntpFraction }: SenderReport, atMs: number): void {
     this.#lastSenderReport = (((ntpSeconds & 0xffff) << 16) | (ntpFraction >>> 16)) >>> 0;
     this.#lastSenderReportMs = atMs;
   }
 
   /** Handles a report block about the local stream. Returns the round-trip time in ms (6.4.1), or null if it has none. */
-  takeReport({ lastSenderReport, delaySinceLastSenderReport }: ReportBlock, atMs: number): number | null {
+  onReportBlock({ lastSenderReport, delaySinceLastSenderReport }: ReportBlock, atMs: number): number | null {
     if (lastSenderReport === 0) return null;
-    return this.#takeRoundTrip((compactNtp(atMs) - lastSenderReport - delaySinceLastSenderReport) | 0);
+    return this.#updateRoundTrip((compactNtp(atMs) - lastSenderReport - delaySinceLastSenderReport) | 0);
   }
 
   /** Handles a local sender report that the peer echoed. The time since it was sent is the round-trip time. */
-  takeEcho({ ntpSeconds, ntpFraction }: SenderReport, atMs: number): number | null {
+  onEchoedReport({ ntpSeconds, ntpFraction }: SenderReport, atMs: number): number | null {
     const sent = ((ntpSeconds & 0xffff) << 16) | (ntpFraction >>> 16);
-    return this.#takeRoundTrip((compactNtp(atMs) - sent) | 0);
+    return this.#updateRoundTrip((compactNtp(atMs) - sent) | 0);
   }
 
   /** `units` is in compact NTP units. Clock granularity can make it slightly negative. */
-  #takeRoundTrip(units: number): number | null {
+  #updateRoundTrip(units: number): number | null {
     const ms = units / UNITS_PER_MS;
     if (ms < -1 || ms > ROUND_TRIP_MS_MAX) return null;
     this.roundTripMs = Math.max(0, ms);

@@ -3,7 +3,7 @@
 // loops with continuous RTP timestamps for as long as the stream lasts.
 
 import { encodeG711, type G711Law } from '../wire/g711.ts';
-import { type CapturedRtp, type CapturedStream, readRtpStream, type StreamChoice } from '../wire/pcap-rtp.ts';
+import { type CapturedRtp, type CapturedStream, type RtpStreamFilter, readRtpStream } from '../wire/pcap-rtp.ts';
 import { readWav, SPEECH_RATE_HZ } from '../wire/wav.ts';
 import { PAYLOAD_BYTES_MAX, type PacketScript } from './packet-script.ts';
 import { audioClockHz } from './sources.ts';
@@ -61,7 +61,7 @@ export interface PcapScriptInit {
   readonly codec?: string;
   readonly clockRateHz?: number;
   /** Selects the stream. If several match, the one with the most packets is used. */
-  readonly choice?: StreamChoice;
+  readonly choice?: RtpStreamFilter;
 }
 
 const STATIC_CODECS: ReadonlyMap<number, string> = new Map([

@@ -6,7 +6,7 @@ import { encodeG711, type G711Law } from '../wire/g711.ts';
 import { h263Payloads } from '../wire/h263.ts';
 import { h264Frame, h264Payloads } from '../wire/h264.ts';
 import { slicedFrame } from '../wire/pictures/h264-slices.ts';
-import type { PictureHeight } from '../wire/pictures/types.ts';
+import type { FrameHeight } from '../wire/pictures/types.ts';
 import { vp8Frame, vp8Payloads } from '../wire/vp8.ts';
 import { type PacketScript, type ScriptPacket, WIRE_OVERHEAD_BYTES } from './packet-script.ts';
 import type { AudioCodec, VideoCodec } from './stream-options.ts';
@@ -32,8 +32,8 @@ export interface VideoInit {
   readonly isDecodable?: boolean | undefined;
 }
 
-export const PROFILES = ['audio-80k', 'video-150k'] as const;
-export type Profile = (typeof PROFILES)[number];
+export const RTP_PROFILES = ['audio-80k', 'video-150k'] as const;
+export type RtpProfile = (typeof RTP_PROFILES)[number];
 
 const VIDEO_CLOCK_HZ = 90_000;
 /** Every packet holds a whole number of periods, so the tone is continuous. */
@@ -48,7 +48,7 @@ const OPUS_CODE_3 = 3;
 /** Approximate size of a keyframe relative to a delta frame. */
 const KEYFRAME_WEIGHT = 4;
 /** Fraction of the frame interval over which its packets are spread, as an encoder's pacer would. */
-const SPREAD_SHARE = 0.8;
+const SPREAD_FRACTION = 0.8;
 
 /** Returns the RTP clock rate. For G.722 it is half the sampling rate (RFC 3551, 4.5.2). */
 export const audioClockHz = (codec: AudioCodec): number => (codec === 'opus' ? 48_000 : codec === 'G7221' ? 16_000 : 8000);
@@ -97,16 +97,16 @@ function opusPattern(ptimeMs: number, bytes: number): Uint8Array {
  */
 export function videoScript(init: VideoInit): PacketScript {
   const { codec, bitsPerSecond, framesPerSecond, gop } = init;
-  const share = (bitsPerSecond * gop) / (8 * framesPerSecond * (gop - 1 + KEYFRAME_WEIGHT));
+  const deltaFrameBytes = (bitsPerSecond * gop) / (8 * framesPerSecond * (gop - 1 + KEYFRAME_WEIGHT));
   const packets: ScriptPacket[] = [];
-  let owed = 0;
+  let budgetBytes = 0;
   for (let frame = 0; frame < gop; frame++) {
-    owed += share * (frame === 0 ? KEYFRAME_WEIGHT : 1);
-    const payloads = framePayloads(init, frame, owed);
-    owed -= wireBytes(payloads);
+    budgetBytes += deltaFrameBytes * (frame === 0 ? KEYFRAME_WEIGHT : 1);
+    const payloads = framePayloads(init, frame, budgetBytes);
+    budgetBytes -= wireBytes(payloads);
     for (const [index, payload] of payloads.entries()) {
       packets.push({
-        dueMs: ((frame + (SPREAD_SHARE * index) / payloads.length) * 1000) / framesPerSecond,
+        dueMs: ((frame + (SPREAD_FRACTION * index) / payloads.length) * 1000) / framesPerSecond,
         timestamp: Math.round((frame * VIDEO_CLOCK_HZ) / framesPerSecond),
         marker: index === payloads.length - 1,
         payload,
@@ -142,7 +142,7 @@ function framePayloads(init: VideoInit, frame: number, wanted: number): Uint8Arr
 }
 
 /** Approximates the resolution that room systems send at a bitrate. Level 3.1 is limited to 720 lines at 30 frames per second. */
-function heightOf({ bitsPerSecond, framesPerSecond }: VideoInit): PictureHeight {
+function heightOf({ bitsPerSecond, framesPerSecond }: VideoInit): FrameHeight {
   if (bitsPerSecond < 256_000) return 180;
   return bitsPerSecond < 768_000 || framesPerSecond > 30 ? 360 : 720;
 }
@@ -157,7 +157,7 @@ function fitFrame(wanted: number, packetsOf: (bytes: number) => Uint8Array[]): U
 }
 
 /** Builds a named profile: 80 kbit/s PCMU, or 150 kbit/s VP8 at 15 frames per second. */
-export function profileScript(profile: Profile): PacketScript {
+export function profileScript(profile: RtpProfile): PacketScript {
   if (profile === 'audio-80k') return patternScript({ codec: 'PCMU', ptimeMs: 20 });
   return videoScript({ codec: 'VP8', bitsPerSecond: 150_000, framesPerSecond: 15, gop: 30, packetBytesMax: 1200 });
 }

@@ -3,13 +3,13 @@
 // packets.
 
 import { z } from 'zod';
-import { durationShape } from '../plan/option-shapes.ts';
+import { durationSchema } from '../plan/option-shapes.ts';
 
 /** '150k', '1.5M', or a number of bits per second. */
-export const bitrateShape = z
+export const bitrateSchema = z
   .union([z.int().positive(), z.string().regex(/^\d+(\.\d+)?[kM]?$/, 'expected bits per second such as 150k or 1.5M')])
-  .transform((written) => {
-    const text = String(written);
+  .transform((configured) => {
+    const text = String(configured);
     const factor = text.endsWith('k') ? 1e3 : text.endsWith('M') ? 1e6 : 1;
     return Math.round(Number.parseFloat(text) * factor);
   })
@@ -19,7 +19,7 @@ export type AudioCodec = 'PCMU' | 'PCMA' | 'opus' | 'G722' | 'G7221' | 'G729';
 export type VideoCodec = 'VP8' | 'H264' | 'H263';
 
 /** `others` lists the codecs that the protocol supports besides PCMU. */
-export const audioShapeOf = (others: readonly AudioCodec[]) =>
+export const audioSchemaOf = (others: readonly AudioCodec[]) =>
   z.union([
     z.literal(false).describe('No audio.'),
     z.literal('audio-80k').describe('PCMU, 20 ms: 80 kbit/s on the wire.'),
@@ -30,7 +30,7 @@ export const audioShapeOf = (others: readonly AudioCodec[]) =>
         .max(others.length + 1)
         .optional()
         .describe('Additional codecs to offer, in order of preference.'),
-      packetTime: durationShape.default(20).describe('Packet duration, unless the peer requests another (a=ptime).'),
+      packetTime: durationSchema.default(20).describe('Packet duration, unless the peer requests another (a=ptime).'),
       file: z
         .string()
         .optional()
@@ -38,31 +38,31 @@ export const audioShapeOf = (others: readonly AudioCodec[]) =>
           'Audio file to loop, relative to the scenario: WAV for G.711, raw frames for G722 and G729. Default: a tone or a pattern.',
         ),
       pcap: z.string().optional().describe('Packet capture, relative to the scenario, whose RTP is replayed with its original timing.'),
-      bitrate: bitrateShape.optional().describe('opus only: bits per second of payload, default 32k.'),
+      bitrate: bitrateSchema.optional().describe('opus only: bits per second of payload, default 32k.'),
     }),
   ]);
 
-export const audioShape = audioShapeOf(['PCMA', 'opus', 'G722', 'G729']);
+export const audioSchema = audioSchemaOf(['PCMA', 'opus', 'G722', 'G729']);
 
 /** Keys common to all video codecs. */
 export const videoKeys = {
-  bitrate: bitrateShape.default(150_000).describe('Bitrate on the wire, including headers.'),
+  bitrate: bitrateSchema.default(150_000).describe('Bitrate on the wire, including headers.'),
   framesPerSecond: z.number().min(1).max(120).default(15),
-  keyframeEvery: durationShape.default(2000),
+  keyframeEvery: durationSchema.default(2000),
   pcap: z.string().optional(),
 };
 
-export const videoShape = z.union([
+export const videoSchema = z.union([
   z.literal(false).describe('No video.'),
   z.literal('video-150k').describe('VP8, 15 frames/s, 150 kbit/s on the wire.'),
   z.strictObject({ codec: z.enum(['VP8', 'H264']).default('VP8'), ...videoKeys }),
 ]);
 
-export type AudioOptions = Exclude<z.output<typeof audioShape>, false | string>;
+export type AudioOptions = Exclude<z.output<typeof audioSchema>, false | string>;
 export type VideoOptions = z.output<z.ZodObject<typeof videoKeys>> & {
   codec: VideoCodec;
   accept?: VideoCodec[] | undefined;
   /** Set by the endpoint type, not by the scenario. See `VideoInit`. */
   isDecodable?: boolean;
 };
-export type StreamOptions = z.output<typeof audioShape> | 'video-150k' | VideoOptions;
+export type StreamOptions = z.output<typeof audioSchema> | 'video-150k' | VideoOptions;

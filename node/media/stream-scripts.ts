@@ -35,13 +35,13 @@ const BITRATE_EXCESS_MAX = 0.01;
 /** A capture's packet rate is unknown until it is read, so that of 20 ms audio is assumed. */
 const CAPTURE_PACKETS_PER_S = 50;
 
-type Written = Exclude<StreamOptions, false>;
-const isVideo = (written: AudioOptions | VideoOptions): written is VideoOptions => 'framesPerSecond' in written;
+type EnabledStreamOptions = Exclude<StreamOptions, false>;
+const isVideo = (configured: AudioOptions | VideoOptions): configured is VideoOptions => 'framesPerSecond' in configured;
 
 /** Returns the codecs in order of preference, without duplicates. */
-export function codecsOf(written: Written): readonly SdpCodec[] {
-  if (typeof written === 'string') return [PROFILE_CODEC[written]];
-  const names = [written.codec, ...(written.accept ?? [])];
+export function codecsOf(configured: EnabledStreamOptions): readonly SdpCodec[] {
+  if (typeof configured === 'string') return [PROFILE_CODEC[configured]];
+  const names = [configured.codec, ...(configured.accept ?? [])];
   return [...new Set(names)].map((name) => CODECS[name]);
 }
 
@@ -49,65 +49,65 @@ export function codecsOf(written: Written): readonly SdpCodec[] {
  * Returns a script for each codec of `codecsOf`, keyed by upper-case name. A capture yields only its own codec. Throws
  * a descriptive error for a bad file.
  */
-export function scriptsOf(written: Written, readFile: (path: string) => Uint8Array): ReadonlyMap<string, PacketScript> {
+export function scriptsOf(configured: EnabledStreamOptions, readFile: (path: string) => Uint8Array): ReadonlyMap<string, PacketScript> {
   const scripts = new Map<string, PacketScript>();
-  for (const { name } of codecsOf(written)) {
-    const script = typeof written === 'string' ? profileScript(written) : scriptOf(written, name as keyof typeof CODECS, readFile);
+  for (const { name } of codecsOf(configured)) {
+    const script = typeof configured === 'string' ? profileScript(configured) : scriptOf(configured, name as keyof typeof CODECS, readFile);
     if (script !== null) scripts.set(name.toUpperCase(), script);
   }
   return scripts;
 }
 
 /** Returns the script for a codec of `codecsOf` and the packet time that the peer requests (a=ptime). */
-export type ScriptChoice = (codec: string, packetTimeMs: number | null) => PacketScript | null;
+export type ScriptSelector = (codec: string, packetTimeMs: number | null) => PacketScript | null;
 
 /** Only multiples of this are honored. Phones request no others, and it keeps the cache small. */
-const ASKED_MS_STEP = 10;
+const PTIME_STEP_MS = 10;
 
 /** Reads and caches each file immediately. Throws a descriptive error for a bad one. */
-export function scriptChoice(written: Written, readFile: (path: string) => Uint8Array): ScriptChoice {
+export function createScriptSelector(configured: EnabledStreamOptions, readFile: (path: string) => Uint8Array): ScriptSelector {
   const files = new Map<string, Uint8Array>();
   const read = (path: string): Uint8Array => {
     const bytes = files.get(path) ?? readFile(path);
     files.set(path, bytes);
     return bytes;
   };
-  const usual = scriptsOf(written, read);
-  const options: Exclude<Written, 'audio-80k'> = written === 'audio-80k' ? { codec: 'PCMU', packetTime: 20 } : written;
-  const asked = new Map<string, PacketScript | null>();
+  const defaults = scriptsOf(configured, read);
+  const options: Exclude<EnabledStreamOptions, 'audio-80k'> = configured === 'audio-80k' ? { codec: 'PCMU', packetTime: 20 } : configured;
+  const byPacketTime = new Map<string, PacketScript | null>();
   return (codec, packetTimeMs) => {
-    const script = usual.get(codec.toUpperCase()) ?? null;
-    if (script === null || packetTimeMs === null || packetTimeMs % ASKED_MS_STEP !== 0) return script;
+    const script = defaults.get(codec.toUpperCase()) ?? null;
+    if (script === null || packetTimeMs === null || packetTimeMs % PTIME_STEP_MS !== 0) return script;
     if (typeof options === 'string' || isVideo(options) || options.pcap !== undefined || options.packetTime === packetTimeMs) return script;
     const name = script.codec as AudioCodec;
     const one: AudioOptions = { ...options, codec: name, accept: [], packetTime: packetTimeMs };
     if (audioProblems(one).length > 0) return script;
     const key = `${name} ${packetTimeMs}`;
-    if (!asked.has(key)) asked.set(key, scriptOf(one, name, read));
-    return asked.get(key) ?? null;
+    if (!byPacketTime.has(key)) byPacketTime.set(key, scriptOf(one, name, read));
+    return byPacketTime.get(key) ?? null;
   };
 }
 
 function scriptOf(
-  written: AudioOptions | VideoOptions,
+  configured: AudioOptions | VideoOptions,
   name: keyof typeof CODECS,
   readFile: (path: string) => Uint8Array,
 ): PacketScript | null {
-  if (written.pcap !== undefined) {
-    if (name !== written.codec) return null;
-    const kind = isVideo(written) ? 'video' : 'audio';
+  if (configured.pcap !== undefined) {
+    if (name !== configured.codec) return null;
+    const kind = isVideo(configured) ? 'video' : 'audio';
     const { clockRateHz } = CODECS[name];
-    return scriptIn(written.pcap, pcapScript({ bytes: readFile(written.pcap), kind, codec: name, clockRateHz }));
+    return scriptIn(configured.pcap, pcapScript({ bytes: readFile(configured.pcap), kind, codec: name, clockRateHz }));
   }
-  if (isVideo(written)) return syntheticVideo({ ...written, codec: name as VideoCodec });
+  if (isVideo(configured)) return syntheticVideo({ ...configured, codec: name as VideoCodec });
   const codec = name as AudioCodec;
-  const { file, packetTime: ptimeMs } = written;
-  if (file === undefined) return patternScript({ codec, ptimeMs, bytes: packetBytes(written, codec) });
+  const { file, packetTime: ptimeMs } = configured;
+  if (file === undefined) return patternScript({ codec, ptimeMs, bytes: packetBytes(configured, codec) });
   const bytes = readFile(file);
   if (codec === 'PCMU' || codec === 'PCMA') return scriptIn(file, wavScript({ bytes, codec, ptimeMs }));
   return scriptIn(
     file,
-    framesScript({ bytes, codec: codec as 'G722' | 'G7221' | 'G729', ptimeMs, packetBytes: packetBytes(written, codec) }),
+    framesScript({ bytes, codec: codec as 'G722' | 'G7221' | 'G729', ptimeMs, packetBytes: packetBytes(configured, codec) }),
   );
 }
 
@@ -131,90 +131,91 @@ function scriptIn(path: string, result: ScriptResult): PacketScript {
 }
 
 /** Returns the stream's packet rate, or 0 if it is disabled. */
-export function streamPacketsPerSecond(written: StreamOptions): number {
-  if (written === false) return 0;
-  if (typeof written === 'string') return scriptPacketsPerSecond(profileScript(written));
-  if (written.pcap !== undefined) return CAPTURE_PACKETS_PER_S;
-  return isVideo(written) ? scriptPacketsPerSecond(syntheticVideo(written)) : 1000 / written.packetTime;
+export function streamPacketsPerSecond(configured: StreamOptions): number {
+  if (configured === false) return 0;
+  if (typeof configured === 'string') return scriptPacketsPerSecond(profileScript(configured));
+  if (configured.pcap !== undefined) return CAPTURE_PACKETS_PER_S;
+  return isVideo(configured) ? scriptPacketsPerSecond(syntheticVideo(configured)) : 1000 / configured.packetTime;
 }
 
 /** Returns the stream's bitrate, including RTP, UDP and IP headers. A capture is assumed to have full-size packets. */
-export function streamBitsPerSecond(written: StreamOptions): number {
-  if (written === false) return 0;
-  if (typeof written === 'string') return scriptBitsPerSecond(profileScript(written));
-  if (written.pcap !== undefined) return CAPTURE_PACKETS_PER_S * VIDEO_PACKET_BYTES * 8;
-  if (isVideo(written)) return written.bitrate;
-  return ((packetBytes(written, written.codec) + WIRE_OVERHEAD_BYTES) * 8 * 1000) / written.packetTime;
+export function streamBitsPerSecond(configured: StreamOptions): number {
+  if (configured === false) return 0;
+  if (typeof configured === 'string') return scriptBitsPerSecond(profileScript(configured));
+  if (configured.pcap !== undefined) return CAPTURE_PACKETS_PER_S * VIDEO_PACKET_BYTES * 8;
+  if (isVideo(configured)) return configured.bitrate;
+  return ((packetBytes(configured, configured.codec) + WIRE_OVERHEAD_BYTES) * 8 * 1000) / configured.packetTime;
 }
 
 /**
  * Checks for missing or unplayable files, sources that do not match the codec, and values that yield no valid packets.
  * `key` is the stream's path in the scenario.
  */
-export function checkStreamFiles(written: StreamOptions, key: string, facts: MediaFacts): Problem[] {
-  if (written === false || typeof written === 'string') return [];
+export function checkStreamFiles(configured: StreamOptions, key: string, files: MediaFileAccess): Problem[] {
+  if (configured === false || typeof configured === 'string') return [];
   const problems: Problem[] = [];
-  const complain = (name: string, message: string, hint: string): void => {
+  const addProblem = (name: string, message: string, hint: string): void => {
     problems.push({ code: 'QUILT_MEDIA_FILE', message, key: `${key}.${name}`, hint });
   };
-  const file = isVideo(written) ? undefined : written.file;
-  for (const [name, path] of Object.entries({ file, pcap: written.pcap })) {
-    if (path !== undefined && !facts.fileExists(path)) complain(name, `file not found: ${path}`, 'paths are relative to the scenario file');
+  const file = isVideo(configured) ? undefined : configured.file;
+  for (const [name, path] of Object.entries({ file, pcap: configured.pcap })) {
+    if (path !== undefined && !files.fileExists(path))
+      addProblem(name, `file not found: ${path}`, 'paths are relative to the scenario file');
   }
-  if (file !== undefined && written.pcap !== undefined) complain('pcap', 'a stream can have only one source', 'remove file or pcap');
-  if (file !== undefined && !isVideo(written)) {
-    const kinds = new Set(codecsOf(written).map(({ name }) => (name === 'PCMA' ? 'PCMU' : name)));
-    if (kinds.has('opus')) complain('file', 'opus cannot be played from a file', 'use another codec, or a pcap of opus');
+  if (file !== undefined && configured.pcap !== undefined) addProblem('pcap', 'a stream can have only one source', 'remove file or pcap');
+  if (file !== undefined && !isVideo(configured)) {
+    const kinds = new Set(codecsOf(configured).map(({ name }) => (name === 'PCMA' ? 'PCMU' : name)));
+    if (kinds.has('opus')) addProblem('file', 'opus cannot be played from a file', 'use another codec, or a pcap of opus');
     else if (kinds.size > 1)
-      complain(
+      addProblem(
         'file',
         'a file is either a WAV for G.711 or raw frames of one other codec',
         'remove the codecs that do not match the file from accept',
       );
   }
-  if (written.pcap === undefined) {
-    const numbers = isVideo(written) ? videoProblems(written) : audioProblems(written);
+  if (configured.pcap === undefined) {
+    const numbers = isVideo(configured) ? videoProblems(configured) : audioProblems(configured);
     problems.push(...numbers.map((problem) => ({ ...problem, key: `${key}.${problem.key}` })));
   }
-  if (problems.length === 0 && (file ?? written.pcap) !== undefined) {
+  if (problems.length === 0 && (file ?? configured.pcap) !== undefined) {
     try {
-      scriptsOf(written, (path) => bytesIn(path, facts));
+      scriptsOf(configured, (path) => bytesIn(path, files));
     } catch (error) {
-      complain(file === undefined ? 'pcap' : 'file', (error as Error).message, 'the file is not transcoded, so it must match the stream');
+      addProblem(file === undefined ? 'pcap' : 'file', (error as Error).message, 'the file is not transcoded, so it must match the stream');
     }
   }
   return problems;
 }
 
-export interface MediaFacts {
+export interface MediaFileAccess {
   readonly fileExists: (path: string) => boolean;
   readonly read: (path: string) => Result<Uint8Array>;
 }
 
-function bytesIn(path: string, facts: MediaFacts): Uint8Array {
-  const bytes = facts.read(path);
+function bytesIn(path: string, files: MediaFileAccess): Uint8Array {
+  const bytes = files.read(path);
   if (!bytes.ok) throw new Error(bytes.problems[0]?.message ?? `${path} cannot be read`);
   return bytes.value;
 }
 
-function audioProblems(written: AudioOptions): Problem[] {
-  const { packetTime } = written;
+function audioProblems(configured: AudioOptions): Problem[] {
+  const { packetTime } = configured;
   const problems: Problem[] = [];
-  const complain = (key: string, message: string, hint: string): void => {
+  const addProblem = (key: string, message: string, hint: string): void => {
     problems.push({ code: 'QUILT_MEDIA_STREAM', message, key, hint });
   };
-  for (const { name } of codecsOf(written)) {
+  for (const { name } of codecsOf(configured)) {
     const codec = name as AudioCodec;
     const frameMs = FRAME_MS[codec];
-    const bytes = packetBytes(written, codec);
+    const bytes = packetBytes(configured, codec);
     if (packetTime < frameMs || packetTime % frameMs !== 0 || (codec === 'opus' && packetTime > OPUS_MS_MAX))
-      complain(
+      addProblem(
         'packetTime',
         `${name} does not support packets of ${packetTime} ms`,
         `use a multiple of ${frameMs} ms${codec === 'opus' ? `, at most ${OPUS_MS_MAX} ms` : ''}`,
       );
     else if (bytes > PAYLOAD_BYTES_MAX)
-      complain(
+      addProblem(
         codec === 'opus' ? 'bitrate' : 'packetTime',
         `${name} packets would have ${bytes} bytes; the maximum is ${PAYLOAD_BYTES_MAX}`,
         codec === 'opus' ? 'lower bitrate or packetTime' : 'lower packetTime',
@@ -223,9 +224,9 @@ function audioProblems(written: AudioOptions): Problem[] {
   return problems;
 }
 
-function videoProblems(written: VideoOptions): Problem[] {
-  const least = Math.ceil(scriptBitsPerSecond(syntheticVideo(written)));
-  if (least <= written.bitrate * (1 + BITRATE_EXCESS_MAX)) return [];
-  const message = `the smallest ${written.codec} frames at ${written.framesPerSecond} frames/s need ${least} bit/s`;
+function videoProblems(configured: VideoOptions): Problem[] {
+  const least = Math.ceil(scriptBitsPerSecond(syntheticVideo(configured)));
+  if (least <= configured.bitrate * (1 + BITRATE_EXCESS_MAX)) return [];
+  const message = `the smallest ${configured.codec} frames at ${configured.framesPerSecond} frames/s need ${least} bit/s`;
   return [{ code: 'QUILT_MEDIA_STREAM', message, key: 'bitrate', hint: 'raise bitrate or lower framesPerSecond' }];
 }

@@ -3,10 +3,10 @@
 // the kernel wakes the loop for a packet, and a timer for the next task. A busy process runs about 1,000 passes per
 // second (half that if it only receives), and an idle one runs none.
 
-import type { TurnPart } from './packet-batch.ts';
+import type { NetworkTask } from './packet-batch.ts';
 
 /** Passes closer together than this mean that packets arrive fast enough to be worth batching. */
-const CLOSE_TURNS_MS = 1;
+const CLOSE_PASSES_MS = 1;
 /** How long to stay on the timer before trying wake-ups again. Starting and stopping the watch costs 3 µs. */
 const TIMED_MS = 20;
 /**
@@ -18,7 +18,7 @@ const BUSY_WAIT_MS = 2;
 /** Maximum sleep, after which distant due times are checked again. */
 const SLEEP_MS_MAX = 1_000;
 
-export interface TurnsInit {
+export interface NetworkLoopInit {
   readonly nowMs: () => number;
   /** Receives available packets and sends queued ones. Returns true if more remain. */
   readonly work: () => boolean;
@@ -28,23 +28,23 @@ export interface TurnsInit {
   readonly watch: ((isWatching: boolean) => void) | null;
 }
 
-export interface Turns {
-  readonly join: (part: TurnPart) => () => void;
+export interface NetworkLoop {
+  readonly addTask: (task: NetworkTask) => () => void;
   readonly wake: () => void;
-  readonly turn: () => void;
+  readonly runPass: () => void;
   /** Sets the number of open sockets. With none open and no tasks, the loop lets the process exit. */
   readonly setOpen: (count: number) => void;
 }
 
-export function createTurns({ nowMs, work, packets, watch }: TurnsInit): Turns {
-  let parts: readonly TurnPart[] = [];
+export function createNetworkLoop({ nowMs, work, packets, watch }: NetworkLoopInit): NetworkLoop {
+  let tasks: readonly NetworkTask[] = [];
   let timer: NodeJS.Timeout | null = null;
   let immediate: NodeJS.Immediate | null = null;
   let isWatching = false;
-  let isInTurn = false;
+  let isInPass = false;
   let isWoken = false;
   let openCount = 0;
-  let lastTurnMs = Number.NEGATIVE_INFINITY;
+  let lastPassMs = Number.NEGATIVE_INFINITY;
   let timedUntilMs = Number.NEGATIVE_INFINITY;
 
   function setWatching(wanted: boolean): void {
@@ -60,9 +60,9 @@ export function createTurns({ nowMs, work, packets, watch }: TurnsInit): Turns {
     immediate = null;
   }
 
-  function schedule(hasMore: boolean, nextMs: number, turnPackets: number): void {
+  function schedule(hasMore: boolean, nextMs: number, passPackets: number): void {
     if (hasMore || isWoken) {
-      immediate = setImmediate(turn);
+      immediate = setImmediate(runPass);
       return;
     }
     const nowAfterMs = nowMs();
@@ -70,52 +70,52 @@ export function createTurns({ nowMs, work, packets, watch }: TurnsInit): Turns {
     if (openCount > 0 && watch !== null) {
       const isTimed = nowAfterMs < timedUntilMs || waitMs <= 1;
       setWatching(!isTimed);
-      if (isTimed) waitMs = turnPackets < BUSY_PACKETS ? 1 : Math.min(waitMs, BUSY_WAIT_MS);
+      if (isTimed) waitMs = passPackets < BUSY_PACKETS ? 1 : Math.min(waitMs, BUSY_WAIT_MS);
     } else setWatching(false);
-    if (waitMs < Number.POSITIVE_INFINITY) timer = setTimeout(turn, Math.min(SLEEP_MS_MAX, Math.max(1, Math.ceil(waitMs))));
+    if (waitMs < Number.POSITIVE_INFINITY) timer = setTimeout(runPass, Math.min(SLEEP_MS_MAX, Math.max(1, Math.ceil(waitMs))));
   }
 
-  function turn(): void {
-    if (isInTurn) return;
+  function runPass(): void {
+    if (isInPass) return;
     cancel();
-    isInTurn = true;
+    isInPass = true;
     isWoken = false;
     let nextMs = Number.POSITIVE_INFINITY;
     let hasMore = false;
     const packetsBefore = packets();
     try {
       const startMs = nowMs();
-      if (startMs - lastTurnMs < CLOSE_TURNS_MS) timedUntilMs = startMs + TIMED_MS;
-      lastTurnMs = startMs;
-      for (const part of parts) nextMs = Math.min(nextMs, part(startMs));
+      if (startMs - lastPassMs < CLOSE_PASSES_MS) timedUntilMs = startMs + TIMED_MS;
+      lastPassMs = startMs;
+      for (const task of tasks) nextMs = Math.min(nextMs, task(startMs));
       hasMore = work();
     } finally {
-      isInTurn = false;
+      isInPass = false;
       schedule(hasMore, nextMs, packets() - packetsBefore);
     }
   }
 
   function wake(): void {
-    if (isInTurn) isWoken = true;
-    else if (immediate === null) immediate = setImmediate(turn);
+    if (isInPass) isWoken = true;
+    else if (immediate === null) immediate = setImmediate(runPass);
   }
 
   return {
-    turn,
+    runPass,
     wake,
-    join(part) {
-      parts = [...parts, part];
+    addTask(task) {
+      tasks = [...tasks, task];
       wake();
       return () => {
-        parts = parts.filter((each) => each !== part);
-        if (openCount === 0 && parts.length === 0) cancel();
+        tasks = tasks.filter((each) => each !== task);
+        if (openCount === 0 && tasks.length === 0) cancel();
       };
     },
     setOpen(count) {
       openCount = count;
       if (count > 0) return wake();
       setWatching(false);
-      if (parts.length === 0) cancel();
+      if (tasks.length === 0) cancel();
     },
   };
 }

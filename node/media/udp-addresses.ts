@@ -4,14 +4,14 @@
 // referenced.
 
 import { isIP } from 'node:net';
-import { createTidier } from '../artifacts/tidy-memory.ts';
+import { createGcTrigger } from '../artifacts/tidy-memory.ts';
 import { formatIpv4, formatIpv6, parseIpv4, parseIpv6 } from './ip-text.ts';
 import type { NetAddress } from './udp.ts';
 
 /** Maximum number of live addresses, so that a flood of spoofed senders cannot exhaust memory. */
 const ADDRESSES_MAX = 262_144;
 /** This many addresses are permanent, which spares most runs the cost of weak references. */
-const LASTING_MAX = 65_536;
+const PERMANENT_MAX = 65_536;
 /** Below this many free entries, garbage collection is triggered explicitly, because the collector reacts only to memory pressure. */
 const RESERVE = 32_768;
 const WORDS = 5;
@@ -32,12 +32,12 @@ export interface AddressTable {
   readonly onReuse: (listener: (index: number) => void) => void;
 }
 
-export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax = LASTING_MAX } = {}): AddressTable {
+export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax: permanentMax = PERMANENT_MAX } = {}): AddressTable {
   let slots = new Int32Array(512).fill(-1);
   let entries = new Int32Array(256 * WORDS);
   const indexes = createIndexes(addressesMax);
-  const lasting: NetAddress[] = [];
-  const passing = new Map<number, WeakRef<NetAddress>>();
+  const permanent: NetAddress[] = [];
+  const transient = new Map<number, WeakRef<NetAddress>>();
   const collected = new FinalizationRegistry(free);
 
   function slotOf(key: number, word0: number, word1: number, word2: number, word3: number): number {
@@ -63,8 +63,8 @@ export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax = 
 
   function free(index: number): void {
     // The address may have been requested again since its object was collected.
-    if (passing.get(index)?.deref() !== undefined) return;
-    passing.delete(index);
+    if (transient.get(index)?.deref() !== undefined) return;
+    transient.delete(index);
     const hole = slotOfEntry(index);
     if (slots[hole] !== index) return;
     slots[hole] = -1;
@@ -109,13 +109,13 @@ export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax = 
     return [entries[at], entries[at + 1], entries[at + 2], entries[at + 3]] as [number, number, number, number];
   };
 
-  const at = (index: number): NetAddress => lasting[index] ?? passing.get(index)?.deref() ?? createObject(index);
+  const at = (index: number): NetAddress => permanent[index] ?? transient.get(index)?.deref() ?? createObject(index);
 
   function createObject(index: number): NetAddress {
     const address = addressOf(index, entries[index * WORDS] as number, words(index));
-    if (index < lastingMax) lasting[index] = address;
+    if (index < permanentMax) permanent[index] = address;
     else {
-      passing.set(index, new WeakRef(address));
+      transient.set(index, new WeakRef(address));
       collected.register(address, index);
     }
     return address;
@@ -155,13 +155,13 @@ function createIndexes(countMax: number) {
   const freed: number[] = [];
   let reusable: number[] = [];
   const listeners: ((index: number) => void)[] = [];
-  const tidier = createTidier('major', RESERVE / 2);
+  const tidier = createGcTrigger('major', RESERVE / 2);
   return {
     onReuse: (listener: (index: number) => void): void => void listeners.push(listener),
     free: (index: number): void => void freed.push(index),
     /** Returns -1 if no index is free. */
     take(): number {
-      if (countMax - count + freed.length + reusable.length < RESERVE) tidier.passed(1);
+      if (countMax - count + freed.length + reusable.length < RESERVE) tidier.addGarbage(1);
       if (count < countMax) return count++;
       if (reusable.length === 0) reusable = freed.splice(0).reverse();
       const index = reusable.pop() ?? -1;

@@ -3,8 +3,8 @@
 // generator's own.
 
 import { createSocket, type Socket } from 'node:dgram';
-import type { PacketNetwork, PacketSink, PacketSocket, PacketSocketInit, PayloadStore, TurnPart } from './packet-batch.ts';
-import { createTurns, type Turns } from './turns.ts';
+import type { NetworkTask, PacketNetwork, PacketSink, PacketSocket, PacketSocketInit, PayloadStore } from './packet-batch.ts';
+import { createNetworkLoop, type NetworkLoop } from './turns.ts';
 import type { NetAddress, UdpCounters, UdpSocket, UdpSocketInit } from './udp.ts';
 import { type AddressTable, createAddressTable } from './udp-addresses.ts';
 
@@ -28,7 +28,7 @@ export class DgramNetwork implements PacketNetwork {
   readonly #addresses: AddressTable = createAddressTable();
   readonly #failures = new Map<string, number>();
   readonly #open = new Set<Socket>();
-  readonly #turns: Turns;
+  readonly #loop: NetworkLoop;
   #sink: PacketSink | null = null;
   #senderHost = '';
   #senderPort = 0;
@@ -37,13 +37,13 @@ export class DgramNetwork implements PacketNetwork {
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
-    this.#turns = createTurns({ nowMs, work: () => false, packets: () => this.#packetsSent, watch: null });
+    this.#loop = createNetworkLoop({ nowMs, work: () => false, packets: () => this.#packetsSent, watch: null });
   }
 
   readonly address = (host: string, port: number): NetAddress => this.#addresses.intern(host, port);
   readonly addressAt = (index: number): NetAddress => this.#addresses.at(index);
-  readonly wake = (): void => this.#turns.wake();
-  readonly turn = (): void => this.#turns.turn();
+  readonly wake = (): void => this.#loop.wake();
+  readonly runPass = (): void => this.#loop.runPass();
 
   senderAt(): NetAddress | null {
     try {
@@ -61,8 +61,8 @@ export class DgramNetwork implements PacketNetwork {
     return { bytes, offsets, addressLow: new Int32Array(payloads.length), addressHigh: new Int32Array(payloads.length) };
   }
 
-  joinTurns(part: TurnPart): () => void {
-    return this.#turns.join(part);
+  addTask(part: NetworkTask): () => void {
+    return this.#loop.addTask(part);
   }
 
   setSink(sink: PacketSink): void {
@@ -126,7 +126,7 @@ export class DgramNetwork implements PacketNetwork {
       init.take(bytes, address, port);
     });
     this.#open.add(socket);
-    this.#turns.setOpen(this.#open.size);
+    this.#loop.setOpen(this.#open.size);
     return socket;
   }
 
@@ -150,7 +150,7 @@ export class DgramNetwork implements PacketNetwork {
 
   #close(socket: Socket): void {
     if (!this.#open.delete(socket)) return;
-    this.#turns.setOpen(this.#open.size);
+    this.#loop.setOpen(this.#open.size);
     closeWhenSent(socket);
   }
 }

@@ -2,7 +2,7 @@
 // fixed offsets in the control data.
 
 import { createArena, writePointer } from './arena.ts';
-import { createStamps } from './kernel-stamps.ts';
+import { createKernelTimestamps } from './kernel-stamps.ts';
 import type { AddressTable } from './udp-addresses.ts';
 import type { LinuxCalls } from './udp-linux-calls.ts';
 import {
@@ -31,7 +31,7 @@ import {
 } from './udp-linux-layout.ts';
 import { readSockaddr } from './udp-linux-sockaddr.ts';
 
-export interface ReceiverInit {
+export interface BatchReceiverInit {
   readonly calls: LinuxCalls;
   readonly addresses: AddressTable;
   readonly nowMs: () => number;
@@ -42,7 +42,7 @@ export interface ReceiverInit {
   readonly unknownSenders: 'add' | 'leave';
 }
 
-export interface Receiver {
+export interface BatchReceiver {
   readonly bytes: Uint8Array;
   /** Fills the slots from a socket and returns the number of packets. */
   receive(fd: number): number;
@@ -59,7 +59,7 @@ export interface Receiver {
   dropsAt(slot: number): number;
 }
 
-export function createReceiver({ calls, addresses, nowMs, slots, slotBytes, unknownSenders }: ReceiverInit): Receiver {
+export function createBatchReceiver({ calls, addresses, nowMs, slots, slotBytes, unknownSenders }: BatchReceiverInit): BatchReceiver {
   const iovsAt = slots * MMSGHDR_BYTES;
   const namesAt = iovsAt + slots * IOVEC_BYTES;
   const controlsAt = namesAt + slots * SOCKADDR_BYTES;
@@ -67,7 +67,7 @@ export function createReceiver({ calls, addresses, nowMs, slots, slotBytes, unkn
   const arena = createArena(calls, bytesAt + slots * slotBytes);
   const { words } = arena;
   const base = arena.addressOf(0);
-  const stamps = createStamps(calls, nowMs);
+  const stamps = createKernelTimestamps(calls, nowMs);
   const look = unknownSenders === 'add' ? addresses.add : addresses.find;
   /** Number of slots whose length fields the kernel has overwritten. */
   let used = slots;

@@ -36,12 +36,12 @@ const COPY_BYTES = 128 * 1_500;
  * Sizes of packets that can start a GSO send. Smaller ones rarely come in sequence, and larger ones may need
  * fragmentation, which GSO does not allow.
  */
-const TRAIN_PACKET_BYTES_MIN = 256;
-const TRAIN_PACKET_BYTES_MAX = 1_452;
+const GSO_SEGMENT_BYTES_MIN = 256;
+const GSO_SEGMENT_BYTES_MAX = 1_452;
 /** This many packets of the maximum size fit in one datagram. */
-const TRAIN_PACKETS_MAX = 44;
+const GSO_SEGMENTS_MAX = 44;
 /** Errors from a route that does not support GSO, for lack of checksum offload or with a small MTU. */
-const NO_TRAINS = new Set(['EIO', 'EINVAL', 'EMSGSIZE']);
+const GSO_UNSUPPORTED_CODES = new Set(['EIO', 'EINVAL', 'EMSGSIZE']);
 
 export interface SendReport {
   /** Reports packets that the kernel accepted. */
@@ -65,7 +65,7 @@ export interface RtpBatch {
 }
 
 /** Callbacks for the results of messages, by index in the batch. */
-interface Fates {
+interface SendResults {
   readonly taken: (first: number, end: number) => void;
   readonly refused: (index: number, code: string) => void;
 }
@@ -74,19 +74,19 @@ interface Fates {
  * Submits messages [first, count) to the kernel. ENOBUFS and EAGAIN fail all remaining ones, because a full buffer
  * stays full for this pass.
  */
-function sendAll(calls: LinuxCalls, fd: number, base: number, first: number, count: number, fates: Fates): void {
+function sendAll(calls: LinuxCalls, fd: number, base: number, first: number, count: number, results: SendResults): void {
   let at = first;
   while (at < count) {
     const taken = calls.sendmmsg(fd, base + at * MMSGHDR_BYTES, count - at, MSG_DONTWAIT);
     if (taken > 0) {
-      fates.taken(at, at + taken);
+      results.taken(at, at + taken);
       at += taken;
       continue;
     }
     const code = calls.errnoName();
     if (code === 'EINTR') continue;
     const end = code === 'EAGAIN' || code === 'ENOBUFS' ? count : at + 1;
-    for (; at < end; at++) fates.refused(at, code);
+    for (; at < end; at++) results.refused(at, code);
   }
 }
 
@@ -99,7 +99,7 @@ export function createRtpBatch(calls: LinuxCalls, names: SockaddrTable, report: 
   const tags = new Int32Array(BATCH_PACKETS);
   /** Keeps the payload memory alive at least until the kernel has read it. */
   const stores = new Array<PayloadStore | null>(BATCH_PACKETS).fill(null);
-  const fates: Fates = {
+  const results: SendResults = {
     taken: (first, end) => report.sent(end - first),
     refused: (index, code) => report.failed(tags[index] as number, code),
   };
@@ -117,7 +117,7 @@ export function createRtpBatch(calls: LinuxCalls, names: SockaddrTable, report: 
     const filled = count;
     // Reset before the call, because a failure callback may close a socket, which flushes again.
     count = 0;
-    if (filled > 0) sendAll(calls, fd, base, 0, filled, fates);
+    if (filled > 0) sendAll(calls, fd, base, 0, filled, results);
   }
 
   return {
@@ -164,9 +164,9 @@ export class CopyBatch {
   #count = 0;
   #end = COPIES_AT;
   /** GSO state of the last message. `#gsoTo` is -1 if no packet can be appended. */
-  #trainTo = -1;
-  #trainPacketBytes = 0;
-  #areTrainsRefused = false;
+  #gsoTo = -1;
+  #gsoSegmentBytes = 0;
+  #isGsoUnsupported = false;
 
   constructor(calls: LinuxCalls, names: SockaddrTable, report: SendReport) {
     this.#calls = calls;
@@ -185,7 +185,7 @@ export class CopyBatch {
     }
   }
 
-  push(fd: number, bytes: Uint8Array, to: number, sendsTrains: boolean): void {
+  push(fd: number, bytes: Uint8Array, to: number, usesGso: boolean): void {
     const { length } = bytes;
     if (length > DATAGRAM_BYTES_MAX) throw new RangeError(`${length} bytes exceed the maximum datagram size`);
     if (this.#count === BATCH_PACKETS || fd !== this.#fd || this.#end + length > COPIES_AT + COPY_BYTES) {
@@ -195,30 +195,30 @@ export class CopyBatch {
     const start = this.#end;
     this.#arena.bytes.set(bytes, start);
     this.#end += length;
-    if (to === this.#trainTo && length > 0 && length <= this.#trainPacketBytes) return this.#couple(this.#count - 1, length);
+    if (to === this.#gsoTo && length > 0 && length <= this.#gsoSegmentBytes) return this.#appendSegment(this.#count - 1, length);
     const index = this.#count++;
     this.#names.writeName(this.#arena.words, index * MMSGHDR_WORDS, to);
     this.#setPacket(index, start, length);
-    const beginsTrain = sendsTrains && !this.#areTrainsRefused && length >= TRAIN_PACKET_BYTES_MIN && length <= TRAIN_PACKET_BYTES_MAX;
-    this.#trainTo = beginsTrain ? to : -1;
-    this.#trainPacketBytes = length;
+    const startsGso = usesGso && !this.#isGsoUnsupported && length >= GSO_SEGMENT_BYTES_MIN && length <= GSO_SEGMENT_BYTES_MAX;
+    this.#gsoTo = startsGso ? to : -1;
+    this.#gsoSegmentBytes = length;
   }
 
   flush(): void {
     const count = this.#count;
     this.#count = 0;
     this.#end = COPIES_AT;
-    this.#trainTo = -1;
-    if (count > 0) sendAll(this.#calls, this.#fd, this.#arena.addressOf(0), 0, count, this.#fates);
+    this.#gsoTo = -1;
+    if (count > 0) sendAll(this.#calls, this.#fd, this.#arena.addressOf(0), 0, count, this.#results);
   }
 
-  readonly #fates: Fates = {
+  readonly #results: SendResults = {
     taken: (first, end) => {
       for (let index = first; index < end; index++) this.#report.sent(this.#packets[index] as number);
     },
     refused: (index, code) => {
       const packets = this.#packets[index] as number;
-      if (packets > 1 && NO_TRAINS.has(code)) return this.#sendApart(index);
+      if (packets > 1 && GSO_UNSUPPORTED_CODES.has(code)) return this.#sendSeparately(index);
       for (let packet = 0; packet < packets; packet++) this.#report.failed(-1, code);
     },
   };
@@ -232,25 +232,25 @@ export class CopyBatch {
     words[index * MMSGHDR_WORDS + MSG_CONTROLLEN] = 0;
   }
 
-  #couple(index: number, length: number): void {
+  #appendSegment(index: number, length: number): void {
     const { words } = this.#arena;
     const packets = (this.#packets[index] as number) + 1;
     this.#packets[index] = packets;
     words[iovWord(index) + IOV_LEN] = this.#end - (this.#starts[index] as number);
     words[index * MMSGHDR_WORDS + MSG_CONTROLLEN] = SEGMENT_CMSG_BYTES;
-    words[controlWord(index) + CMSG_DATA] = this.#trainPacketBytes;
-    if (length < this.#trainPacketBytes || packets === TRAIN_PACKETS_MAX) this.#trainTo = -1;
+    words[controlWord(index) + CMSG_DATA] = this.#gsoSegmentBytes;
+    if (length < this.#gsoSegmentBytes || packets === GSO_SEGMENTS_MAX) this.#gsoTo = -1;
   }
 
-  #sendApart(index: number): void {
+  #sendSeparately(index: number): void {
     const { words, addressOf } = this.#arena;
     const packetBytes = words[controlWord(index) + CMSG_DATA] as number;
     const start = this.#starts[index] as number;
     const end = start + (words[iovWord(index) + IOV_LEN] as number);
-    this.#areTrainsRefused = true;
+    this.#isGsoUnsupported = true;
     for (let at = start; at < end; at += packetBytes) {
       this.#setPacket(index, at, Math.min(packetBytes, end - at));
-      sendAll(this.#calls, this.#fd, addressOf(0), index, index + 1, this.#fates);
+      sendAll(this.#calls, this.#fd, addressOf(0), index, index + 1, this.#results);
     }
   }
 }

@@ -32,23 +32,23 @@ import { readSockaddr, writeSockaddr } from './udp-linux-sockaddr.ts';
  */
 export const BUFFER_BYTES = 8 * 1024 * 1024;
 
-export interface DescriptorInit {
+export interface UdpDescriptorInit {
   readonly host: string;
   readonly port: number;
   readonly receiveBufferBytes?: number;
   readonly sendBufferBytes?: number;
-  readonly sendsTrains?: boolean;
+  readonly usesGso?: boolean;
 }
 
-export interface Descriptor {
+export interface UdpDescriptor {
   readonly fd: number;
   readonly local: NetAddress;
   /** GSO was requested and is supported. Kernels before 4.18 would send the segments as one datagram. */
-  readonly sendsTrains: boolean;
+  readonly usesGso: boolean;
 }
 
 /** Throws an error with a `code` such as EADDRINUSE, EADDRNOTAVAIL, EACCES or EMFILE. */
-export function openDescriptor(calls: LinuxCalls, addresses: AddressTable, init: DescriptorInit): Descriptor {
+export function openUdpDescriptor(calls: LinuxCalls, addresses: AddressTable, init: UdpDescriptorInit): UdpDescriptor {
   const { host, port } = init;
   const wanted = addresses.intern(host, port);
   const fd = calls.socket(wanted.family === 4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -74,7 +74,7 @@ export function openDescriptor(calls: LinuxCalls, addresses: AddressTable, init:
     if (calls.getsockname(fd, arena.addressOf(0), arena.addressOf(valueAt)) < 0) throw socketError(calls, 'getsockname', host, port);
     const local = readSockaddr(arena, 0, addresses.add);
     if (local < 0) throw new RangeError('the address table is full');
-    return { fd, local: addresses.at(local), sendsTrains: init.sendsTrains === true && setOption(IPPROTO_UDP, UDP_SEGMENT, 0) };
+    return { fd, local: addresses.at(local), usesGso: init.usesGso === true && setOption(IPPROTO_UDP, UDP_SEGMENT, 0) };
   } catch (error) {
     calls.close(fd);
     throw error;

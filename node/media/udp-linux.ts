@@ -4,28 +4,28 @@
 // (EMFILE).
 
 import { type Arena, createArena } from './arena.ts';
-import type { PacketNetwork, PacketSink, PacketSocket, PacketSocketInit, PayloadStore, TurnPart } from './packet-batch.ts';
-import { createTurns, type Turns } from './turns.ts';
+import type { NetworkTask, PacketNetwork, PacketSink, PacketSocket, PacketSocketInit, PayloadStore } from './packet-batch.ts';
+import { createNetworkLoop, type NetworkLoop } from './turns.ts';
 import type { NetAddress, UdpCounters, UdpSocket, UdpSocketInit } from './udp.ts';
 import { type AddressTable, createAddressTable } from './udp-addresses.ts';
 import type { LinuxCalls, PollHandle } from './udp-linux-calls.ts';
 import { socketError } from './udp-linux-calls.ts';
 import { EPOLL_CLOEXEC, EPOLL_CTL_ADD, EPOLL_DATA_BYTE, EPOLL_EVENT_BYTES, EPOLLIN } from './udp-linux-layout.ts';
-import { createReceiver, type Receiver } from './udp-linux-receive.ts';
+import { type BatchReceiver, createBatchReceiver } from './udp-linux-receive.ts';
 import { CopyBatch, createRtpBatch, type RtpBatch, storeInArena } from './udp-linux-send.ts';
 import { createSockaddrTable } from './udp-linux-sockaddr.ts';
-import { type Descriptor, type DescriptorInit, openDescriptor } from './udp-linux-socket.ts';
+import { openUdpDescriptor, type UdpDescriptor, type UdpDescriptorInit } from './udp-linux-socket.ts';
 
 /** Maximum number of sockets handled per pass. */
 const EVENTS = 256;
 /** Maximum number of packets received per pass before sending resumes. This is 1 to 2 ms of work. */
-const PACKETS_A_TURN = 1_024;
+const PACKETS_PER_PASS = 1_024;
 const MEDIA_SLOTS = 64;
 const MEDIA_SLOT_BYTES = 2_048;
 const PLAIN_SLOTS = 16;
 const PLAIN_SLOT_BYTES = 65_536;
 
-interface OpenSocket extends Descriptor {
+interface OpenSocket extends UdpDescriptor {
   readonly id: number;
   /** Set for engine sockets only. */
   readonly tag: number;
@@ -44,11 +44,11 @@ export class LinuxNetwork implements PacketNetwork {
   readonly #failures = new Map<string, number>();
   readonly #rtp: RtpBatch;
   readonly #copies: CopyBatch;
-  readonly #media: Receiver;
+  readonly #media: BatchReceiver;
   /** Created with the first plain socket. */
-  #plain: Receiver | null = null;
+  #plain: BatchReceiver | null = null;
   readonly #events: Arena;
-  readonly #turns: Turns;
+  readonly #loop: NetworkLoop;
   readonly #sockets: (OpenSocket | undefined)[] = [];
   readonly #freeIds: number[] = [];
   #openCount = 0;
@@ -58,7 +58,7 @@ export class LinuxNetwork implements PacketNetwork {
   #receiveDrops = 0;
   #epollFd = -1;
   #pollHandle: PollHandle | null = null;
-  #isFlushComing = false;
+  #isFlushScheduled = false;
 
   constructor(calls: LinuxCalls, nowMs: () => number) {
     this.#calls = calls;
@@ -78,7 +78,7 @@ export class LinuxNetwork implements PacketNetwork {
     this.#media = this.#createReceiver(MEDIA_SLOTS, MEDIA_SLOT_BYTES, 'leave');
     this.received = this.#media.bytes;
     this.#events = createArena(calls, EVENTS * EPOLL_EVENT_BYTES);
-    this.#turns = createTurns({
+    this.#loop = createNetworkLoop({
       nowMs,
       work: () => this.#work(),
       packets: () => this.#packetsSent + this.#packetsReceived,
@@ -88,8 +88,8 @@ export class LinuxNetwork implements PacketNetwork {
 
   readonly address = (host: string, port: number): NetAddress => this.#addresses.intern(host, port);
   readonly addressAt = (index: number): NetAddress => this.#addresses.at(index);
-  readonly wake = (): void => this.#turns.wake();
-  readonly turn = (): void => this.#turns.turn();
+  readonly wake = (): void => this.#loop.wake();
+  readonly runPass = (): void => this.#loop.runPass();
 
   senderAt(offset: number): NetAddress | null {
     const index = this.#media.addSender(offset);
@@ -100,8 +100,8 @@ export class LinuxNetwork implements PacketNetwork {
     return storeInArena(this.#calls, payloads);
   }
 
-  joinTurns(part: TurnPart): () => void {
-    return this.#turns.join(part);
+  addTask(task: NetworkTask): () => void {
+    return this.#loop.addTask(task);
   }
 
   setSink(sink: PacketSink): void {
@@ -146,15 +146,15 @@ export class LinuxNetwork implements PacketNetwork {
     for (const socket of this.#sockets) if (socket !== undefined) this.#close(socket);
   }
 
-  #createReceiver(slots: number, slotBytes: number, unknownSenders: 'add' | 'leave'): Receiver {
-    return createReceiver({ calls: this.#calls, addresses: this.#addresses, nowMs: this.#nowMs, slots, slotBytes, unknownSenders });
+  #createReceiver(slots: number, slotBytes: number, unknownSenders: 'add' | 'leave'): BatchReceiver {
+    return createBatchReceiver({ calls: this.#calls, addresses: this.#addresses, nowMs: this.#nowMs, slots, slotBytes, unknownSenders });
   }
 
-  #open(init: DescriptorInit, tag: number, onPacket: UdpSocketInit['onPacket'] | null): OpenSocket {
+  #open(init: UdpDescriptorInit, tag: number, onPacket: UdpSocketInit['onPacket'] | null): OpenSocket {
     const calls = this.#calls;
     if (this.#epollFd < 0) this.#epollFd = calls.epollCreate(EPOLL_CLOEXEC);
     if (this.#epollFd < 0) throw socketError(calls, 'epoll_create1', init.host, init.port);
-    const { fd, local, sendsTrains } = openDescriptor(calls, this.#addresses, init);
+    const { fd, local, usesGso } = openUdpDescriptor(calls, this.#addresses, init);
     const id = this.#freeIds.pop() ?? this.#sockets.length;
     this.#events.view.setUint32(0, EPOLLIN, true);
     this.#events.view.setInt32(EPOLL_DATA_BYTE, id, true);
@@ -164,9 +164,9 @@ export class LinuxNetwork implements PacketNetwork {
       this.#freeIds.push(id);
       throw error;
     }
-    const socket: OpenSocket = { fd, id, local, sendsTrains, tag, onPacket, isOpen: true, drops: 0 };
+    const socket: OpenSocket = { fd, id, local, usesGso, tag, onPacket, isOpen: true, drops: 0 };
     this.#sockets[id] = socket;
-    this.#turns.setOpen(++this.#openCount);
+    this.#loop.setOpen(++this.#openCount);
     return socket;
   }
 
@@ -177,7 +177,7 @@ export class LinuxNetwork implements PacketNetwork {
     this.#sockets[socket.id] = undefined;
     this.#freeIds.push(socket.id);
     this.#calls.close(socket.fd);
-    this.#turns.setOpen(--this.#openCount);
+    this.#loop.setOpen(--this.#openCount);
     if (this.#openCount > 0) return;
     this.#pollHandle?.close();
     this.#pollHandle = null;
@@ -187,22 +187,22 @@ export class LinuxNetwork implements PacketNetwork {
 
   #send(socket: OpenSocket, bytes: Uint8Array, to: NetAddress): void {
     if (!socket.isOpen) throw new Error('the socket is closed');
-    this.#copies.push(socket.fd, bytes, to.index, socket.sendsTrains);
-    if (this.#isFlushComing) return;
-    this.#isFlushComing = true;
+    this.#copies.push(socket.fd, bytes, to.index, socket.usesGso);
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
     setImmediate(() => this.#flush());
   }
 
   #flush(): void {
-    this.#isFlushComing = false;
+    this.#isFlushScheduled = false;
     this.#rtp.flush();
     this.#copies.flush();
   }
 
   #watch(isWatching: boolean): void {
     if (!isWatching) this.#pollHandle?.stop();
-    else if (this.#pollHandle === null) this.#pollHandle = this.#calls.poll(this.#epollFd, this.turn);
-    else this.#pollHandle.start({ readable: true }, this.turn);
+    else if (this.#pollHandle === null) this.#pollHandle = this.#calls.poll(this.#epollFd, this.runPass);
+    else this.#pollHandle.start({ readable: true }, this.runPass);
   }
 
   #work(): boolean {
@@ -218,13 +218,13 @@ export class LinuxNetwork implements PacketNetwork {
     const { view } = this.#events;
     const ready = this.#calls.epollWait(this.#epollFd, this.#events.addressOf(0), EVENTS, 0);
     let total = 0;
-    for (let event = 0; event < ready && total < PACKETS_A_TURN; event++) {
+    for (let event = 0; event < ready && total < PACKETS_PER_PASS; event++) {
       const socket = this.#sockets[view.getInt32(event * EPOLL_EVENT_BYTES + EPOLL_DATA_BYTE, true)];
       if (socket === undefined) continue;
       total += socket.onPacket === null ? this.#receiveMedia(socket) : this.#receivePlain(socket, socket.onPacket);
     }
     this.#packetsReceived += total;
-    return total >= PACKETS_A_TURN || ready === EVENTS;
+    return total >= PACKETS_PER_PASS || ready === EVENTS;
   }
 
   #receiveMedia(socket: OpenSocket): number {
@@ -232,7 +232,7 @@ export class LinuxNetwork implements PacketNetwork {
     const media = this.#media;
     const sink = this.#sink as PacketSink;
     let total = 0;
-    for (let count = MEDIA_SLOTS; count === MEDIA_SLOTS && total < PACKETS_A_TURN && socket.isOpen; total += count) {
+    for (let count = MEDIA_SLOTS; count === MEDIA_SLOTS && total < PACKETS_PER_PASS && socket.isOpen; total += count) {
       count = media.receive(fd);
       if (count > 0) this.#noteDrops(socket, media.dropsAt(count - 1));
       for (let slot = 0; slot < count; slot++)
@@ -242,9 +242,9 @@ export class LinuxNetwork implements PacketNetwork {
   }
 
   #receivePlain(socket: OpenSocket, onPacket: UdpSocketInit['onPacket']): number {
-    const plain = this.#plain as Receiver;
+    const plain = this.#plain as BatchReceiver;
     let total = 0;
-    for (let count = PLAIN_SLOTS; count === PLAIN_SLOTS && total < PACKETS_A_TURN && socket.isOpen; total += count) {
+    for (let count = PLAIN_SLOTS; count === PLAIN_SLOTS && total < PACKETS_PER_PASS && socket.isOpen; total += count) {
       count = plain.receive(socket.fd);
       if (count > 0) this.#noteDrops(socket, plain.dropsAt(count - 1));
       for (let slot = 0; slot < count && socket.isOpen; slot++) {

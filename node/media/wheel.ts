@@ -22,7 +22,7 @@ const DUE = 2;
 const DOUBLES = 4;
 const ROW_BYTES = 32;
 
-export class Wheel {
+export class IndexedTimerWheel {
   /** Two views of the rows. */
   #ints = new Int32Array(0);
   #doubles = new Float64Array(0);

@@ -8,7 +8,7 @@ import { open, readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { formatDuration } from '../base/duration.ts';
 import type { MetricUnit, Tags } from '../report/stats-types.ts';
-import type { PullContext, PulledSource, SourceContext, Span } from './metric.ts';
+import type { PullContext, PulledSource, SourceContext, SourceTimeRange } from './metric.ts';
 
 const LABELS = 'CPU,CPL,MEM,DSK,NET';
 const RAW_MAGIC = 0xfeedbeef;
@@ -17,9 +17,9 @@ const TEXT_MIB_MAX = 64;
 const LATER_MS = 16 * 60_000;
 const SAMPLES_MIN = 3;
 
-type Figure = readonly [name: string, unit: MetricUnit, value: number, tags?: Tags];
+type AtopValue = readonly [name: string, unit: MetricUnit, value: number, tags?: Tags];
 
-function figuresOf(label: string, fields: readonly string[], seconds: number): Figure[] {
+function valuesOf(label: string, fields: readonly string[], seconds: number): AtopValue[] {
   const numbers = fields.map(Number);
   const [device = ''] = fields;
   switch (label) {
@@ -70,11 +70,11 @@ function readSamples(text: string, { span, findings }: PullContext): void {
     const toMs = Math.min(span.toMs, Number(epoch) * 1000);
     if (isSinceBoot || !(fromMs < toMs)) continue;
     intervalMsMax = Math.max(intervalMsMax, seconds * 1000);
-    for (const [name, unit, value, tags] of figuresOf(label, fields, seconds))
-      findings.line({ name, unit, tags: { host, ...tags } })((fromMs + toMs) / 2, value);
+    for (const [name, unit, value, tags] of valuesOf(label, fields, seconds))
+      findings.addSeries({ name, unit, tags: { host, ...tags } })((fromMs + toMs) / 2, value);
   }
   if (intervalMsMax * SAMPLES_MIN > span.toMs - span.fromMs)
-    findings.lack(
+    findings.reportGap(
       `its samples are averages over ${formatDuration(intervalMsMax)}, which is too coarse for this run: record with atop -w FILE 1`,
     );
 }
@@ -96,14 +96,17 @@ async function isRawLog(path: string): Promise<boolean> {
 const minuteOf = (atMs: number): string => new Date(atMs).toISOString().replace(/\D/g, '').slice(0, 12);
 
 /** Returns the output even if atop fails, because a log that was copied while it was being written ends in a partial sample. */
-function replay({ settings, variable, signal }: SourceContext, { fromMs, toMs }: Span): Promise<{ text: string; failure: Error | null }> {
+function replay(
+  { settings, variable, signal }: SourceContext,
+  { fromMs, toMs }: SourceTimeRange,
+): Promise<{ text: string; failure: Error | null }> {
   const args = ['-r', resolve(settings.from), '-P', LABELS, '-b', minuteOf(fromMs), '-e', minuteOf(toMs + LATER_MS)];
   const options = { env: { PATH: variable('PATH'), TZ: 'UTC' }, signal, killSignal: 'SIGKILL', maxBuffer: TEXT_MIB_MAX * 2 ** 20 } as const;
   return new Promise((done) => {
-    execFile('atop', args, options, (error, text, said) => {
+    execFile('atop', args, options, (error, text, stderr) => {
       if (error === null) return done({ text, failure: null });
       const reason =
-        error.code === 'ENOENT' ? 'atop is not installed on this machine' : `atop failed (${said.trim().slice(0, 160) || error.code})`;
+        error.code === 'ENOENT' ? 'atop is not installed on this machine' : `atop failed (${stderr.trim().slice(0, 160) || error.code})`;
       done({ text, failure: new Error(`${reason}: run atop -r LOG -P ${LABELS} on the log's host, and pass a file with its output`) });
     });
   });
@@ -117,8 +120,8 @@ export const metricSource: PulledSource = {
   name: 'atop',
   example: 'atop_20260131',
   secrets: [],
-  takes: [],
-  complaints: ({ settings }) => (settings.from.includes('://') ? ['this source reads a local file: copy the log to this machine'] : []),
+  supportedKeys: [],
+  validate: ({ settings }) => (settings.from.includes('://') ? ['this source reads a local file: copy the log to this machine'] : []),
   async check(context) {
     if (await isRawLog(context.settings.from)) {
       const { failure } = await replay(context, { fromMs: LONG_AGO_MS, toMs: LONG_AGO_MS });

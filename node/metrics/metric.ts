@@ -7,26 +7,26 @@ import type { MetricUnit, Tags, Window } from '../report/stats-types.ts';
 import type { Summary } from '../report/summary-types.ts';
 
 /** One series of a chart. Series with the same name share a chart. As everywhere, `percent` is a fraction from 0 to 1. */
-export interface Line {
+export interface SourceSeriesId {
   readonly name: string;
   readonly tags: Tags;
   readonly unit: MetricUnit;
 }
 
 /** Receives the data of a source, in any order. Times are on the source's clock, and anything outside the run is dropped. */
-export interface Findings {
-  line(line: Line): (atMs: number, value: number) => void;
-  mark(atMs: number, kind: string, text: string): void;
+export interface ReadingSink {
+  addSeries(line: SourceSeriesId): (atMs: number, value: number) => void;
+  annotate(atMs: number, kind: string, text: string): void;
   /** Reports a gap in the data. */
-  lack(text: string, span?: Span): void;
+  reportGap(text: string, span?: SourceTimeRange): void;
 }
 
-export interface Span {
+export interface SourceTimeRange {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-export interface Query {
+export interface SourceQuery {
   readonly name: string;
   readonly query: string;
   readonly unit: MetricUnit;
@@ -36,21 +36,21 @@ export interface Query {
 export interface SourceSettings {
   /** The text after `NAME=`. */
   readonly from: string;
-  readonly queries: readonly Query[];
+  readonly queries: readonly SourceQuery[];
   /** Whether the source's default queries also run. */
   readonly defaults: boolean;
   /** A filter for the default queries, in the source's query language. */
   readonly where?: string | undefined;
 }
 
-export interface Question {
+export interface SourceRequest {
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
   /** If set, the request is a POST. */
   readonly body?: string | URLSearchParams;
 }
 
-export interface Answer {
+export interface SourceResponse {
   readonly json: unknown;
   readonly headers: Headers;
 }
@@ -59,15 +59,15 @@ export interface SourceContext {
   readonly settings: SourceSettings;
   readonly variable: (name: string) => string | undefined;
   /** Sends a request to the source's API. Rejects with a user-facing message. */
-  readonly ask: (question: Question) => Promise<Answer>;
+  readonly request: (request: SourceRequest) => Promise<SourceResponse>;
   /** Aborts when the source's timeout expires. */
   readonly signal: AbortSignal;
 }
 
 export interface PullContext extends SourceContext {
   /** The time range of the run, in Unix time on the source's clock. */
-  readonly span: Span;
-  readonly findings: Findings;
+  readonly span: SourceTimeRange;
+  readonly findings: ReadingSink;
   /** Runs one part of the pull. If it fails, a gap with this name is reported and the pull continues. */
   readonly part: (name: string, work: () => Promise<void>) => Promise<void>;
 }
@@ -82,9 +82,9 @@ export interface PulledSource {
   readonly fromVariable?: string;
   /** Environment variables whose values must never be shown. */
   readonly secrets: readonly string[];
-  readonly takes: readonly ('queries' | 'where')[];
+  readonly supportedKeys: readonly ('queries' | 'where')[];
   /** Returns the errors in the settings, without contacting the source or quoting the settings. */
-  complaints(context: Pick<SourceContext, 'settings' | 'variable'>): string[];
+  validate(context: Pick<SourceContext, 'settings' | 'variable'>): string[];
   /** Sends one cheap request to verify the address and credentials. Returns the source's wall-clock time, or NaN. */
   check(context: SourceContext): Promise<number>;
   pull(context: PullContext): Promise<void>;
@@ -99,14 +99,14 @@ export interface WindowSource<State = unknown> {
     /** Everything that `onWindow` has collected, as plain data for checkpoints. */
     readonly state: State;
     onWindow(node: string, window: Window): void;
-    tell(findings: Findings, summary: Pick<Summary, 'nodes'>): void;
+    emit(sink: ReadingSink, summary: Pick<Summary, 'nodes'>): void;
   };
 }
 
 export type MetricSource = PulledSource | WindowSource;
 
 /** Returns the queries to run. The user's queries come first, in case the timeout expires, and replace defaults with the same name. */
-export const queriesOf = ({ queries, defaults }: SourceSettings, usual: readonly Query[]): Query[] => [
+export const queriesOf = ({ queries, defaults }: SourceSettings, defaultQueries: readonly SourceQuery[]): SourceQuery[] => [
   ...queries,
-  ...usual.filter(({ name }) => defaults && !queries.some((query) => query.name === name)),
+  ...defaultQueries.filter(({ name }) => defaults && !queries.some((query) => query.name === name)),
 ];

@@ -3,9 +3,9 @@
 // query. The NRQL is sent as a GraphQL variable, so it needs no escaping.
 
 import { z } from 'zod';
-import { addressComplaints, timeOf } from './kit/ask.ts';
-import { NOTHING } from './kit/reading.ts';
-import { type PullContext, type PulledSource, type Query, queriesOf, type SourceContext } from './metric.ts';
+import { serverTimeMsOf, validateSourceAddress } from './kit/ask.ts';
+import { NO_DATA_MESSAGE } from './kit/reading.ts';
+import { type PullContext, type PulledSource, queriesOf, type SourceContext, type SourceQuery } from './metric.ts';
 
 const REGIONS = new Map([
   ['us', 'https://api.newrelic.com/graphql'],
@@ -24,7 +24,7 @@ const ROWS = z.object({ results: z.array(z.record(z.string(), z.unknown())) });
 const DATA = z.object({ data: z.object({ actor: z.object({ account: z.object({ nrql: ROWS }) }) }) });
 const BUCKET = z.looseObject({ beginTimeSeconds: z.number(), endTimeSeconds: z.number() });
 
-function agentQueries(where: string | undefined): Query[] {
+function agentQueries(where: string | undefined): SourceQuery[] {
   const select = (what: string, from: string, facet: string): string =>
     `SELECT ${what} FROM ${from}${where === undefined ? '' : ` WHERE ${where}`} FACET ${facet} LIMIT ${FACETS_MAX}`;
   const ofHosts = (what: string): string => select(what, 'SystemSample', 'hostname');
@@ -41,16 +41,19 @@ function agentQueries(where: string | undefined): Query[] {
 const addressOf = (variable: SourceContext['variable']): string | undefined =>
   variable('NEW_RELIC_NERDGRAPH_URL') ?? REGIONS.get(variable('NEW_RELIC_REGION')?.toLowerCase() ?? 'us');
 
-async function run({ settings, variable, ask }: SourceContext, nrql: string): Promise<{ rows: Record<string, unknown>[]; nowMs: number }> {
-  const answer = await ask({
+async function run(
+  { settings, variable, request }: SourceContext,
+  nrql: string,
+): Promise<{ rows: Record<string, unknown>[]; nowMs: number }> {
+  const response = await request({
     url: addressOf(variable)!,
     headers: { 'content-type': 'application/json', 'api-key': variable('NEW_RELIC_API_KEY')! },
     body: JSON.stringify({ query: GRAPHQL, variables: { account: Number(settings.from), nrql } }),
   });
   // GraphQL reports errors with status 200.
-  const refusal = ERRORS.parse(answer.json).errors?.[0];
-  if (refusal !== undefined) throw new Error(`the query was rejected: ${refusal.message}`);
-  return { rows: DATA.parse(answer.json).data.actor.account.nrql.results, nowMs: timeOf(answer) };
+  const graphqlError = ERRORS.parse(response.json).errors?.[0];
+  if (graphqlError !== undefined) throw new Error(`the query was rejected: ${graphqlError.message}`);
+  return { rows: DATA.parse(response.json).data.actor.account.nrql.results, nowMs: serverTimeMsOf(response) };
 }
 
 /** A column is a number, or an object of numbers as returned by `percentile`. */
@@ -62,7 +65,7 @@ function numbersIn(columns: object): [column: string, value: number][] {
     .filter((pair): pair is [string, number] => typeof pair[1] === 'number');
 }
 
-async function pullQuery(context: PullContext, { name, query, unit }: Query): Promise<void> {
+async function pullQuery(context: PullContext, { name, query, unit }: SourceQuery): Promise<void> {
   const { fromMs, toMs } = context.span;
   const durationS = (toMs - fromMs) / 1000;
   const bucketS = Math.max(Math.min(BUCKET_S_MIN, Math.floor(durationS)), Math.ceil(durationS / BUCKETS_MAX));
@@ -73,22 +76,26 @@ async function pullQuery(context: PullContext, { name, query, unit }: Query): Pr
     const atMs = (Math.max(fromMs, beginTimeSeconds * 1000) + Math.min(toMs, endTimeSeconds * 1000)) / 2;
     return numbersIn(columns).map(([column, value]) => ({ atMs, facet: [facet].flat().join(', '), column, value }));
   });
-  if (samples.length === 0) throw new Error(NOTHING);
-  if (new Set(samples.map(({ facet }) => facet)).size === FACETS_MAX) context.findings.lack(`${name}: only ${FACETS_MAX} facets were read`);
+  if (samples.length === 0) throw new Error(NO_DATA_MESSAGE);
+  if (new Set(samples.map(({ facet }) => facet)).size === FACETS_MAX)
+    context.findings.reportGap(`${name}: only ${FACETS_MAX} facets were read`);
   const hasColumns = new Set(samples.map(({ column }) => column)).size > 1;
   for (const { atMs, facet, column, value } of samples)
-    context.findings.line({ name, unit, tags: { ...(facet === '' ? {} : { facet }), ...(hasColumns ? { column } : {}) } })(atMs, value);
+    context.findings.addSeries({ name, unit, tags: { ...(facet === '' ? {} : { facet }), ...(hasColumns ? { column } : {}) } })(
+      atMs,
+      value,
+    );
 }
 
 async function pullDeployments(context: PullContext): Promise<void> {
   const { rows } = await run(context, `${DEPLOYMENTS} SINCE ${context.span.fromMs} UNTIL ${context.span.toMs}`);
   for (const row of rows) {
     const what = ['deployment', row['entity.name'], row.version].filter(Boolean).join(' ');
-    context.findings.mark(Number(row.timestamp), 'deployment', row.description ? `${what}: ${row.description}` : what);
+    context.findings.annotate(Number(row.timestamp), 'deployment', row.description ? `${what}: ${row.description}` : what);
   }
 }
 
-const setsItsTime = ({ query }: Query): boolean =>
+const setsItsTime = ({ query }: SourceQuery): boolean =>
   /\s(SINCE|UNTIL|TIMESERIES|COMPARE\s+WITH)\b/i.test(query.replace(/'[^']*'|`[^`]*`/g, ''));
 
 export const metricSource: PulledSource = {
@@ -97,15 +104,15 @@ export const metricSource: PulledSource = {
   example: 'ACCOUNT_ID',
   fromVariable: 'NEW_RELIC_ACCOUNT_ID',
   secrets: ['NEW_RELIC_API_KEY'],
-  takes: ['queries', 'where'],
-  complaints({ settings, variable }) {
+  supportedKeys: ['queries', 'where'],
+  validate({ settings, variable }) {
     const address = addressOf(variable);
-    const complaints = address === undefined ? ['NEW_RELIC_REGION must be US or EU'] : addressComplaints(address);
-    if (!/^\d{1,10}$/.test(settings.from)) complaints.push('the account ID must be a number');
-    if (variable('NEW_RELIC_API_KEY') === undefined) complaints.push('NEW_RELIC_API_KEY is not set: set it to a user key');
+    const errors = address === undefined ? ['NEW_RELIC_REGION must be US or EU'] : validateSourceAddress(address);
+    if (!/^\d{1,10}$/.test(settings.from)) errors.push('the account ID must be a number');
+    if (variable('NEW_RELIC_API_KEY') === undefined) errors.push('NEW_RELIC_API_KEY is not set: set it to a user key');
     for (const { name } of settings.queries.filter(setsItsTime))
-      complaints.push(`query ${name}: remove SINCE, UNTIL, TIMESERIES and COMPARE WITH; the time range of the run is used`);
-    return complaints;
+      errors.push(`query ${name}: remove SINCE, UNTIL, TIMESERIES and COMPARE WITH; the time range of the run is used`);
+    return errors;
   },
   check: async (context) => (await run(context, 'SELECT count(*) FROM SystemSample SINCE 1 minute ago')).nowMs,
   async pull(context) {

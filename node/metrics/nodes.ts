@@ -5,8 +5,8 @@
 import { MACHINE_ROW } from '../report/machine-rows.ts';
 import type { MetricUnit, Window } from '../report/stats-types.ts';
 import { BYTES_PER_MB } from '../report/units.ts';
-import { addSample, createExtremes, type Extremes, narrowed, peakOf, pointsOf } from './kit/extremes.ts';
-import { READING_BOUNDS } from './kit/reading.ts';
+import { addSample, createMinMaxSeries, type MinMaxSeries, peakOf, pointsOf, withFewerSteps } from './kit/extremes.ts';
+import { READING_LIMITS } from './kit/reading.ts';
 import type { WindowSource } from './metric.ts';
 
 /** With more than `nodes` nodes, each series is limited to `stepsMax` steps. 700 nodes then take 12 MB instead of 41. */
@@ -19,7 +19,7 @@ function rowOf({ series, durationMs }: Window, row: string): number {
   return data?.kind === 'counter' ? (data.sum * 1000) / durationMs : Number.NaN;
 }
 
-const FIGURES: readonly { name: string; unit: MetricUnit; of: (window: Window) => number }[] = [
+const NODE_METRICS: readonly { name: string; unit: MetricUnit; of: (window: Window) => number }[] = [
   { name: 'node_cpu_cores', unit: 'count', of: ({ health }) => health.cpuCores },
   { name: 'node_memory', unit: 'bytes', of: ({ health }) => health.memoryMb * BYTES_PER_MB },
   { name: 'node_loop_delay', unit: 'ms', of: ({ health }) => health.loopDelayMsMax },
@@ -31,17 +31,17 @@ const FIGURES: readonly { name: string; unit: MetricUnit; of: (window: Window) =
   { name: 'machine_net_drops_per_second', unit: 'count', of: (window) => rowOf(window, MACHINE_ROW.drops) },
 ];
 
-function addNode(byNode: Map<string, Extremes[]>, node: string): Extremes[] {
+function addNode(byNode: Map<string, MinMaxSeries[]>, node: string): MinMaxSeries[] {
   const { nodes, stepsMax } = LARGE_SWARM;
   if (byNode.size === nodes) {
-    for (const lines of byNode.values()) for (const [index, line] of lines.entries()) lines[index] = narrowed(line, stepsMax);
+    for (const lines of byNode.values()) for (const [index, line] of lines.entries()) lines[index] = withFewerSteps(line, stepsMax);
   }
-  const lines = FIGURES.map(() => (byNode.size < nodes ? createExtremes() : createExtremes(stepsMax)));
+  const lines = NODE_METRICS.map(() => (byNode.size < nodes ? createMinMaxSeries() : createMinMaxSeries(stepsMax)));
   byNode.set(node, lines);
   return lines;
 }
 
-export const metricSource: WindowSource<Map<string, Extremes[]>> = {
+export const metricSource: WindowSource<Map<string, MinMaxSeries[]>> = {
   kind: 'windows',
   name: 'nodes',
   watch(byNode = new Map()) {
@@ -50,23 +50,23 @@ export const metricSource: WindowSource<Map<string, Extremes[]>> = {
       onWindow(node, window) {
         if (window.load.length === 0) return;
         const lines = byNode.get(node) ?? addNode(byNode, node);
-        for (let index = 0; index < FIGURES.length; index++) {
-          const value = FIGURES[index]!.of(window);
+        for (let index = 0; index < NODE_METRICS.length; index++) {
+          const value = NODE_METRICS[index]!.of(window);
           if (Number.isFinite(value)) addSample(lines[index]!, window.startMs, value);
         }
       },
-      tell(findings, { nodes }) {
+      emit(findings, { nodes }) {
         // Select the nodes here, because a reading holds fewer series than a large swarm has.
-        const { linesInChart } = READING_BOUNDS;
+        const { linesInChart } = READING_LIMITS;
         if (byNode.size > linesInChart)
-          findings.lack(`each chart shows the ${linesInChart} of ${byNode.size} nodes with the highest peaks`);
-        for (const [index, { name, unit }] of FIGURES.entries()) {
+          findings.reportGap(`each chart shows the ${linesInChart} of ${byNode.size} nodes with the highest peaks`);
+        for (const [index, { name, unit }] of NODE_METRICS.entries()) {
           const lines = nodes.flatMap((node) => {
             const extremes = byNode.get(node.node)?.[index];
             return extremes?.cellsUsed ? [{ node: node.name, extremes, peak: peakOf(extremes) }] : [];
           });
           for (const { node, extremes } of lines.sort((left, right) => right.peak - left.peak).slice(0, linesInChart)) {
-            const add = findings.line({ name, unit, tags: { node } });
+            const add = findings.addSeries({ name, unit, tags: { node } });
             for (const [atMs, value] of pointsOf(extremes)) add(atMs, value);
           }
         }

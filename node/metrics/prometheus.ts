@@ -5,9 +5,9 @@
 
 import { z } from 'zod';
 import { median } from '../report/numbers.ts';
-import { addressComplaints, below } from './kit/ask.ts';
-import { NOTHING } from './kit/reading.ts';
-import { type PullContext, type PulledSource, type Query, queriesOf, type SourceContext } from './metric.ts';
+import { urlBelow, validateSourceAddress } from './kit/ask.ts';
+import { NO_DATA_MESSAGE } from './kit/reading.ts';
+import { type PullContext, type PulledSource, queriesOf, type SourceContext, type SourceQuery } from './metric.ts';
 
 /** At about 35 bytes per point, the response for 400 hosts stays within the size limit. */
 const POINTS_MAX = 1000;
@@ -34,17 +34,17 @@ interface Lag {
 
 const selector = (metric: string, ...matchers: (string | undefined)[]): string => `node_${metric}{${matchers.filter(Boolean).join(',')}}`;
 /** irate has the resolution of the scrapes, but would skip scrapes between wide steps. */
-const isSharp = (stepS: number): boolean => stepS <= USUAL_SCRAPE_S;
+const usesIrate = (stepS: number): boolean => stepS <= USUAL_SCRAPE_S;
 const lookBackS = (stepS: number): number => Math.max(LOOK_BACK_S, stepS);
 
-function nodeExporterQueries(where: string | undefined, stepS: number): Query[] {
+function nodeExporterQueries(where: string | undefined, stepS: number): SourceQuery[] {
   const of = (metric: string, matcher?: string): string => selector(metric, matcher, where);
   const rate = (metric: string, matcher?: string): string =>
-    `${isSharp(stepS) ? 'irate' : 'rate'}(${of(metric, matcher)}[${lookBackS(stepS)}s])`;
+    `${usesIrate(stepS) ? 'irate' : 'rate'}(${of(metric, matcher)}[${lookBackS(stepS)}s])`;
   const mode = (name: string): string => `avg by (instance) (${rate('cpu_seconds_total', `mode="${name}"`)})`;
-  const bits = (way: string): string =>
-    `8 * sum by (instance) (${rate(`network_${way}_bytes_total`, 'device!~"lo|veth.*|docker.*|br-.*"')})`;
-  const queries: Query[] = [
+  const bits = (direction: string): string =>
+    `8 * sum by (instance) (${rate(`network_${direction}_bytes_total`, 'device!~"lo|veth.*|docker.*|br-.*"')})`;
+  const queries: SourceQuery[] = [
     { name: 'host_cpu', unit: 'percent', query: `clamp_min(1 - ${mode('idle')} - ${mode('iowait')} - ${mode('steal')}, 0)` },
     { name: 'host_cpu_steal', unit: 'percent', query: mode('steal') },
     { name: 'host_load', unit: 'count', query: of('load1') },
@@ -69,8 +69,8 @@ function headersOf({ variable }: SourceContext): Record<string, string> {
 }
 
 async function call(context: SourceContext, route: string, form: Record<string, string>): Promise<unknown> {
-  const url = below(context.settings.from, `/api/v1/${route}`);
-  return (await context.ask({ url, headers: headersOf(context), body: new URLSearchParams(form) })).json;
+  const url = urlBelow(context.settings.from, `/api/v1/${route}`);
+  return (await context.request({ url, headers: headersOf(context), body: new URLSearchParams(form) })).json;
 }
 
 async function nowS(context: SourceContext): Promise<number> {
@@ -95,7 +95,7 @@ async function scrapeIntervals(context: PullContext): Promise<Map<string | undef
 
 /** irate reports a scrape interval during the following one. rate is the mean over its whole look-back range. */
 async function lagOfRates(context: PullContext, stepS: number): Promise<Lag> {
-  const intervals = isSharp(stepS) ? await scrapeIntervals(context) : null;
+  const intervals = usesIrate(stepS) ? await scrapeIntervals(context) : null;
   const toS = context.span.toMs / 1000;
   return {
     secondsOf: (instance) => (intervals === null ? lookBackS(stepS) / 2 : (intervals.get(instance) ?? 0)),
@@ -104,20 +104,20 @@ async function lagOfRates(context: PullContext, stepS: number): Promise<Lag> {
   };
 }
 
-async function pullQuery(context: PullContext, { name, query, unit }: Query, stepS: number, lag?: Lag): Promise<void> {
+async function pullQuery(context: PullContext, { name, query, unit }: SourceQuery, stepS: number, lag?: Lag): Promise<void> {
   const { findings } = context;
   const { data, warnings } = await range(context, query, stepS, lag?.endS);
-  if (warnings.length > 0) findings.lack(`${name}: ${warnings.join('; ')}`);
+  if (warnings.length > 0) findings.reportGap(`${name}: ${warnings.join('; ')}`);
   const hasOneName = new Set(data.result.map(({ metric }) => metric.__name__)).size === 1;
   for (const { metric, values } of data.result) {
     if (values === undefined) throw new Error('a histogram cannot be plotted as a series: use histogram_quantile');
     const { __name__, ...labels } = metric;
-    const add = findings.line({ name, unit, tags: hasOneName ? labels : metric });
+    const add = findings.addSeries({ name, unit, tags: hasOneName ? labels : metric });
     const lagS = lag?.secondsOf(metric.instance) ?? 0;
     for (const [atS, value] of values) add(Math.round((atS - lagS) * 1000), Number(value));
   }
   const hasNumbers = data.result.some(({ values }) => values?.some(([, value]) => Number.isFinite(Number(value))));
-  if (!hasNumbers) throw new Error(NOTHING);
+  if (!hasNumbers) throw new Error(NO_DATA_MESSAGE);
 }
 
 export const metricSource: PulledSource = {
@@ -126,8 +126,8 @@ export const metricSource: PulledSource = {
   example: 'http://prometheus.example:9090',
   fromVariable: 'PROMETHEUS_URL',
   secrets: ['PROMETHEUS_TOKEN', 'PROMETHEUS_BASIC_AUTH'],
-  takes: ['queries', 'where'],
-  complaints: ({ settings }) => addressComplaints(settings.from),
+  supportedKeys: ['queries', 'where'],
+  validate: ({ settings }) => validateSourceAddress(settings.from),
   check: async (context) => (await nowS(context)) * 1000,
   async pull(context) {
     const { span, settings, part } = context;

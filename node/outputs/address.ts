@@ -23,7 +23,7 @@ export function outputUrl(name: string, text: string): Result<URL> {
 }
 
 /** `variable` is the name of the environment variable, for the error message. */
-export function headersOf(variable: string, text: string | undefined): Result<Record<string, string>> {
+export function parseOutputHeaders(variable: string, text: string | undefined): Result<Record<string, string>> {
   const headers: Record<string, string> = {};
   for (const part of (text ?? '').split(',')) {
     if (part.trim() === '') continue;

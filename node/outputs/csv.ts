@@ -6,8 +6,8 @@ import { csvField } from '../base/csv-field.ts';
 import type { RunOutputType } from './output.ts';
 import { rowsOf } from './rows.ts';
 
-const FIGURES = ['count', 'sum', 'min', 'max', 'pass', 'total'] as const;
-const HEADER = ['metric_name', 'timestamp', 'metric_value', ...FIGURES, 'tags'].join(',');
+const AGGREGATES = ['count', 'sum', 'min', 'max', 'pass', 'total'] as const;
+const HEADER = ['metric_name', 'timestamp', 'metric_value', ...AGGREGATES, 'tags'].join(',');
 
 const tagText = (tags: Readonly<Record<string, string>>): string =>
   Object.entries(tags)
@@ -24,7 +24,7 @@ export const csv: RunOutputType = {
     return (merged) => {
       const timestamp = Math.floor(merged.startWallMs / 1000);
       for (const { metric, value, figures, tags } of rowsOf(merged)) {
-        const parts = FIGURES.map((name) => figures[name] ?? '');
+        const parts = AGGREGATES.map((name) => figures[name] ?? '');
         write(`${[csvField(metric), timestamp, value, ...parts, csvField(tagText(tags))].join(',')}\n`);
       }
     };

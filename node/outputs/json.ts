@@ -9,14 +9,15 @@ export const json: RunOutputType = {
   scope: 'run',
   about: 'FILE for metrics as JSON Lines',
   start(write) {
-    const told = new Set<string>();
+    const announced = new Set<string>();
     const line = (value: object): void => write(`${JSON.stringify(value)}\n`);
     return (merged) => {
       const time = new Date(merged.startWallMs).toISOString();
       for (const { metric, kind, tags, figures } of rowsOf(merged)) {
         const declared = merged.declarations.get(metric);
-        if (!told.has(metric)) line({ type: 'Metric', metric, data: { name: metric, type: kind, contains: declared?.unit ?? 'count' } });
-        told.add(metric);
+        if (!announced.has(metric))
+          line({ type: 'Metric', metric, data: { name: metric, type: kind, contains: declared?.unit ?? 'count' } });
+        announced.add(metric);
         line({ type: 'Point', metric, data: { time, ...figures, tags } });
       }
     };

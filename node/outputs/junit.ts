@@ -3,18 +3,18 @@
 
 import { ok } from '../base/errors.ts';
 import { type BudgetResult, type BudgetVerdict, budgetChange } from '../report/compare-judge.ts';
-import { stuckOf } from '../report/impact/words.ts';
+import { unhealedFaults } from '../report/impact/words.ts';
 import type { Summary, ThresholdResult } from '../report/summary-types.ts';
 import { formatMeasured, formatValue } from '../report/units.ts';
 import type { OutputType } from './output.ts';
 import { openSummaryFile } from './summary-file.ts';
 
 /** XML 1.0 cannot represent most control characters, even as references. */
-const NO_XML = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu;
+const INVALID_XML_CHARACTERS = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu;
 const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', '\n': '&#10;' };
-const escaped = (text: string): string => text.replace(NO_XML, '\ufffd').replace(/[&<>"\n]/g, (found) => ENTITIES[found]!);
+const escaped = (text: string): string => text.replace(INVALID_XML_CHARACTERS, '\ufffd').replace(/[&<>"\n]/g, (found) => ENTITIES[found]!);
 
-interface Case {
+interface TestCase {
   readonly name: string;
   /** Null if the test case passed. */
   readonly failure: string | null;
@@ -22,13 +22,13 @@ interface Case {
   readonly skipped?: string | null;
 }
 
-function caseOf(suite: string, { name, failure, skipped = null }: Case, seconds: number): string {
+function caseOf(suite: string, { name, failure, skipped = null }: TestCase, seconds: number): string {
   const head = `    <testcase classname="${escaped(suite)}" name="${escaped(name)}" time="${seconds}"`;
   const [element, message] = failure === null ? ['skipped', skipped] : ['failure', failure];
   return message === null ? `${head}/>` : `${head}>\n      <${element} message="${escaped(message)}"/>\n    </testcase>`;
 }
 
-function suiteText(suite: string, cases: readonly Case[], seconds: number): string {
+function suiteText(suite: string, cases: readonly TestCase[], seconds: number): string {
   const failures = cases.filter(({ failure }) => failure !== null).length;
   const counts = `name="${escaped(suite)}" tests="${cases.length}" failures="${failures}" time="${seconds}"`;
   return [
@@ -48,16 +48,16 @@ const failureOf = ({ state, observed, limit, unit, why = 'no samples' }: Thresho
 export function junitText(summary: Summary): string {
   const { run, verdict, thresholds, faults } = summary;
   const seconds = run.durationMs / 1000;
-  const judged = thresholds.map((result) => ({ name: `${result.selector} ${result.expression}`, failure: failureOf(result) }));
+  const thresholdCases = thresholds.map((result) => ({ name: `${result.selector} ${result.expression}`, failure: failureOf(result) }));
   const reasons = verdict.reasons.filter(({ level }) => level !== 'note').map(({ message }) => message);
-  const stuck = stuckOf(summary).map(({ text, commands }) => ({ name: 'healed', failure: [text, ...commands].join('\n') }));
+  const stuck = unhealedFaults(summary).map(({ text, commands }) => ({ name: 'healed', failure: [text, ...commands].join('\n') }));
   // Faults can fail a run for reasons that no threshold covers.
-  const isExplained = faults === undefined && verdict.exit === 'thresholdFailed' && judged.some(({ failure }) => failure !== null);
-  const whole = { name: 'run', failure: verdict.verdict === 'pass' || isExplained ? null : `${verdict.verdict}: ${reasons.join('; ')}` };
-  return suiteText(run.scenario, [...stuck, whole, ...judged], seconds);
+  const isExplained = faults === undefined && verdict.exit === 'thresholdFailed' && thresholdCases.some(({ failure }) => failure !== null);
+  const runCase = { name: 'run', failure: verdict.verdict === 'pass' || isExplained ? null : `${verdict.verdict}: ${reasons.join('; ')}` };
+  return suiteText(run.scenario, [...stuck, runCase, ...thresholdCases], seconds);
 }
 
-function budgetCase(result: BudgetResult): Case {
+function budgetCase(result: BudgetResult): TestCase {
   const { what, budget, unit, first, second, limit, state } = result;
   const text = (value: number | null): string => (value === null ? 'no samples' : formatValue(value, unit));
   const found = `${text(second)}, ${budgetChange(result)}: the baseline is ${text(first)} and the limit is ${text(limit)}`;

@@ -1,12 +1,12 @@
 // `--out md=FILE` writes the result as Markdown, for a merge request or a CI job summary. For a run it has the verdict,
 // thresholds, faults and requests. For a comparison it has the budgets, the differences and the requests of both runs.
 
-import { clean } from '../base/clean-text.ts';
+import { sanitizeLine } from '../base/clean-text.ts';
 import { ok } from '../base/errors.ts';
 import { type BudgetVerdict, budgetSentence } from '../report/compare-judge.ts';
-import type { Comparison } from '../report/compare-runs.ts';
-import { firstReason } from '../report/first-reason.ts';
-import { playDetails, playName, playText, searchText, stuckOf } from '../report/impact/words.ts';
+import type { RunComparisonResult } from '../report/compare-runs.ts';
+import { mainReasonOf } from '../report/first-reason.ts';
+import { injectionDetails, injectionName, injectionText, searchText, unhealedFaults } from '../report/impact/words.ts';
 import type { Summary } from '../report/summary-types.ts';
 import { formatDuration } from '../report/units.ts';
 import { requestComparison } from '../report/view/comparison.ts';
@@ -22,7 +22,7 @@ import { openSummaryFile } from './summary-file.ts';
 const ROWS_MAX = 30;
 
 /** Escapes Markdown syntax, because names come from users and targets. */
-const escaped = (text: string): string => clean(text).replace(/[\\`*_{}[\]<>|#@~$&]/g, (found) => `\\${found}`);
+const escaped = (text: string): string => sanitizeLine(text).replace(/[\\`*_{}[\]<>|#@~$&]/g, (found) => `\\${found}`);
 const row = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
 const cellText = ({ text, tone }: TableCell): string => (tone === 'bad' && text !== '' ? `**${escaped(text)}**` : escaped(text));
 
@@ -38,21 +38,21 @@ function table(model: Table, rowsMax = ROWS_MAX): string[] {
 }
 
 /** Commands are written as indented code, which no content can terminate early. */
-const stuckText = (summary: Summary): string[] =>
-  stuckOf(summary).flatMap(({ text, commands }) => {
+const unhealedFaultLines = (summary: Summary): string[] =>
+  unhealedFaults(summary).flatMap(({ text, commands }) => {
     const lines = commands.flatMap((command) => command.split('\n'));
-    return [`**${escaped(text)}**`, '', ...lines.map((line) => `    ${clean(line)}`), ''];
+    return [`**${escaped(text)}**`, '', ...lines.map((line) => `    ${sanitizeLine(line)}`), ''];
   });
 
-function impactText({ faults, hosts = [] }: Summary): string[] {
+function impactLines({ faults, hosts = [] }: Summary): string[] {
   const plays = faults?.plays.slice(0, ROWS_MAX) ?? [];
   const sentences = faults === undefined ? [] : [...faults.searches.map(searchText), `${RECOVERY_NOTE} ${faults.method}`];
   return [
     ...table(impactTable(plays)),
     ...plays.flatMap((play) => [
       '',
-      `**${escaped(playName(play))}**: ${escaped(playText(play))}`,
-      ...playDetails(play).map(([label, texts]) => `- ${label}: ${escaped(texts.join('; '))}`),
+      `**${escaped(injectionName(play))}**: ${escaped(injectionText(play))}`,
+      ...injectionDetails(play).map(([label, texts]) => `- ${label}: ${escaped(texts.join('; '))}`),
     ]),
     ...sentences.flatMap((sentence) => ['', escaped(sentence)]),
     ...table(hostTable(hosts)),
@@ -61,37 +61,37 @@ function impactText({ faults, hosts = [] }: Summary): string[] {
 
 export function markdownText(summary: Summary): string {
   const { run, verdict, thresholds } = summary;
-  const { text, remedy } = firstReason(summary);
+  const { text, hint } = mainReasonOf(summary);
   return [
-    ...stuckText(summary),
+    ...unhealedFaultLines(summary),
     `### ${verdict.verdict.toUpperCase()}: ${escaped(run.scenario)}`,
     '',
-    `${escaped(text)}${remedy === null ? '' : ` (${escaped(remedy)})`}`,
+    `${escaped(text)}${hint === null ? '' : ` (${escaped(hint)})`}`,
     '',
     `${formatDuration(run.durationMs)}, exit code ${verdict.exitCode}, run \`${run.runId.replace(/[^\w-]/g, '')}\``,
     ...table(thresholdTable(thresholds), Number.POSITIVE_INFINITY),
-    ...impactText(summary),
+    ...impactLines(summary),
     ...table(requestTable(overallRequests(summary))),
     '',
   ].join('\n');
 }
 
-export interface ComparedRuns {
+export interface MarkdownComparisonInput {
   readonly first: Summary;
   readonly second: Summary;
   /** Null if no budget was given. */
   readonly budget: BudgetVerdict | null;
   /** Explains why the runs are not comparable; null if they are. */
   readonly warning: string | null;
-  readonly comparison?: Comparison;
+  readonly comparison?: RunComparisonResult;
 }
 
-const differenceLines = (comparison: Comparison): string[] => [
+const differenceLines = (comparison: RunComparisonResult): string[] => [
   ...[comparisonSentence(comparison), ...comparison.notes].flatMap((text) => ['', escaped(text)]),
   ...table(differenceTable(leadingDifferences(comparison))),
 ];
 
-export function markdownComparison({ first, second, budget, warning, comparison }: ComparedRuns): string {
+export function markdownComparison({ first, second, budget, warning, comparison }: MarkdownComparisonInput): string {
   const word = budget === null ? 'Compared' : budgetOutcome(budget).word;
   return [
     `### ${word}: ${escaped(second.run.scenario)} compared with an earlier run`,

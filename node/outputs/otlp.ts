@@ -5,9 +5,9 @@
 import { ok } from '../base/errors.ts';
 import type { MetricSnapshot } from '../report/metric-snapshot.ts';
 import { otlpMetrics, otlpRejection } from '../wire/otlp-metrics.ts';
-import { headersOf, outputUrl } from './address.ts';
+import { outputUrl, parseOutputHeaders } from './address.ts';
 import type { OutputType } from './output.ts';
-import { createSender } from './sender.ts';
+import { createBatchSender } from './sender.ts';
 
 const NAME = 'otlp';
 const HEADERS = 'OTEL_EXPORTER_OTLP_HEADERS';
@@ -24,18 +24,18 @@ export const otlp: OutputType = {
   check(argument, { environment, random }) {
     const url = outputUrl(NAME, argument);
     if (!url.ok) return url;
-    const headers = headersOf(HEADERS, environment(HEADERS));
+    const headers = parseOutputHeaders(HEADERS, environment(HEADERS));
     if (!headers.ok) return headers;
     const path = url.value.pathname.replace(/\/+$/, '');
     url.value.pathname = path.endsWith(PATH) ? path : `${path}${PATH}`;
     return ok((components) => {
-      const sender = createSender({
+      const sender = createBatchSender({
         ...components,
         name: NAME,
         random,
         url: url.value.href,
         rejection: otlpRejection,
-        isPassing: (status) => RETRYABLE.has(status),
+        isRetryable: (status) => RETRYABLE.has(status),
         headers: { 'user-agent': 'quilt-swarm', ...headers.value, 'content-type': 'application/json' },
       });
       return {

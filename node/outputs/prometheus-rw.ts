@@ -3,9 +3,9 @@
 
 import { ok } from '../base/errors.ts';
 import { REMOTE_WRITE_HEADERS, remoteWriteBodies } from '../wire/remote-write.ts';
-import { headersOf, outputUrl } from './address.ts';
+import { outputUrl, parseOutputHeaders } from './address.ts';
 import type { OutputType } from './output.ts';
-import { createSender } from './sender.ts';
+import { createBatchSender } from './sender.ts';
 
 const NAME = 'prometheus-rw';
 const HEADERS = 'QUILT_OUT_HEADERS';
@@ -16,10 +16,10 @@ export const prometheusRemoteWrite: OutputType = {
   check(argument, { environment, random }) {
     const url = outputUrl(NAME, argument);
     if (!url.ok) return url;
-    const headers = headersOf(HEADERS, environment(HEADERS));
+    const headers = parseOutputHeaders(HEADERS, environment(HEADERS));
     if (!headers.ok) return headers;
     return ok((components) => {
-      const sender = createSender({
+      const sender = createBatchSender({
         ...components,
         name: NAME,
         random,

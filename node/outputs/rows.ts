@@ -4,15 +4,15 @@
 // added up.
 
 import { isLoadLevel, METRIC } from '../report/builtin-metrics.ts';
-import { createHistogram, mergeEncoded, release, valueAtPercentile } from '../report/histogram.ts';
+import { createHistogram, mergeEncoded, releaseHistogram, valueAtPercentile } from '../report/histogram.ts';
 import { isMachineRow } from '../report/machine-rows.ts';
 import { isAdditive, isMerged, isMergeMarker } from '../report/merged-rows.ts';
-import { isPair } from '../report/pairs.ts';
+import { isPairSeries } from '../report/pairs.ts';
 import { isSessionRow } from '../report/session-rows.ts';
 import type { Series, SeriesData, Window } from '../report/stats-types.ts';
 import type { MergedWindow } from './output.ts';
 
-export interface Row {
+export interface OutputRow {
   readonly metric: string;
   readonly kind: SeriesData['kind'];
   readonly tags: Readonly<Record<string, string>>;
@@ -24,7 +24,7 @@ export interface Row {
 
 const PERCENTILES = [50, 90, 95, 99] as const;
 
-function figuresOf(data: SeriesData): Readonly<Record<string, number>> & { readonly value: number } {
+function aggregatesOf(data: SeriesData): Readonly<Record<string, number>> & { readonly value: number } {
   switch (data.kind) {
     case 'counter':
       return { value: data.sum };
@@ -37,7 +37,7 @@ function figuresOf(data: SeriesData): Readonly<Record<string, number>> & { reado
       mergeEncoded(histogram, data.histogram, data);
       const { count, sum, min, max } = data;
       const percentiles = PERCENTILES.map((percentile) => [`p${percentile}`, valueAtPercentile(histogram, percentile)]);
-      release(histogram);
+      releaseHistogram(histogram);
       return { value: count === 0 ? 0 : sum / count, count, sum, min, max, ...Object.fromEntries(percentiles) };
     }
   }
@@ -66,15 +66,15 @@ function derived({ load, errors }: Window): Series[] {
 }
 
 const isMetric = (series: Series): boolean =>
-  !isLoadLevel(series) && !isPair(series) && !isSessionRow(series) && !isMachineRow(series) && !isMergeMarker(series);
+  !isLoadLevel(series) && !isPairSeries(series) && !isSessionRow(series) && !isMachineRow(series) && !isMergeMarker(series);
 
 /** Sums over several nodes in a merged window are tagged with the provider and region, but not with a node. */
-export function rowsOf({ source, window }: MergedWindow): Row[] {
+export function rowsOf({ source, window }: MergedWindow): OutputRow[] {
   const { name: node, vendor, region } = source;
-  const place = { ...(vendor === '' ? {} : { vendor }), ...(region === '' ? {} : { region }) };
-  const rowOf = ({ metric, tags, data }: Series, isOfNode: boolean): Row => {
-    const figures = figuresOf(data);
-    return { metric, kind: data.kind, tags: { ...tags, ...(isOfNode && { node }), ...place }, value: figures.value, figures };
+  const location = { ...(vendor === '' ? {} : { vendor }), ...(region === '' ? {} : { region }) };
+  const rowOf = ({ metric, tags, data }: Series, isOfNode: boolean): OutputRow => {
+    const figures = aggregatesOf(data);
+    return { metric, kind: data.kind, tags: { ...tags, ...(isOfNode && { node }), ...location }, value: figures.value, figures };
   };
   const isRaw = !isMerged(window);
   return [

@@ -9,7 +9,7 @@ import type { ListenAddress } from '../base/host-port.ts';
 import type { MetricSnapshot } from '../report/metric-snapshot.ts';
 import { OPEN_METRICS_TYPE, prometheusText, TEXT_TYPE } from '../wire/prometheus-text.ts';
 
-export interface Scrape {
+export interface ScrapeServer {
   readonly url: string;
   /** Starts serving metrics. Until then, requests get a 503. */
   serve(snapshot: () => MetricSnapshot): void;
@@ -19,7 +19,7 @@ export interface Scrape {
 const CONNECTIONS_MAX = 32;
 const REQUEST_MS_MAX = 10_000;
 
-function answer(request: IncomingMessage, response: ServerResponse, snapshot: (() => MetricSnapshot) | null): void {
+function respond(request: IncomingMessage, response: ServerResponse, snapshot: (() => MetricSnapshot) | null): void {
   const path = (request.url ?? '').split('?')[0];
   const end = (status: number, type: string, body: string): void => {
     response.writeHead(status, { 'content-type': type, 'content-length': Buffer.byteLength(body), 'cache-control': 'no-store' });
@@ -28,16 +28,16 @@ function answer(request: IncomingMessage, response: ServerResponse, snapshot: ((
   if (path !== '/metrics') return end(404, 'text/plain', 'metrics are at /metrics\n');
   if (request.method !== 'GET' && request.method !== 'HEAD') return end(405, 'text/plain', 'GET\n');
   if (snapshot === null) return end(503, 'text/plain', 'this node is starting\n');
-  const isOpen = (request.headers.accept ?? '').includes('application/openmetrics-text');
-  end(200, isOpen ? OPEN_METRICS_TYPE : TEXT_TYPE, prometheusText(snapshot(), isOpen));
+  const isOpenMetrics = (request.headers.accept ?? '').includes('application/openmetrics-text');
+  end(200, isOpenMetrics ? OPEN_METRICS_TYPE : TEXT_TYPE, prometheusText(snapshot(), isOpenMetrics));
 }
 
-export async function openScrape({ host, port }: ListenAddress): Promise<Result<Scrape>> {
+export async function startScrapeServer({ host, port }: ListenAddress): Promise<Result<ScrapeServer>> {
   let snapshot: (() => MetricSnapshot) | null = null;
   // An import would load the module's lazy exports, including a WebSocket client, into every node and scout.
   const { createServer } = process.getBuiltinModule('node:http');
   const server = createServer({ requestTimeout: REQUEST_MS_MAX, headersTimeout: REQUEST_MS_MAX }, (request, response) => {
-    answer(request, response, snapshot);
+    respond(request, response, snapshot);
   });
   server.maxConnections = CONNECTIONS_MAX;
   const error = await new Promise<Error | null>((resolve) => {

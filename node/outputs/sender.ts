@@ -3,37 +3,42 @@
 // retried. Only the first failure and the recovery are reported, so an outage of an hour produces two notes. Messages
 // never show headers or the URL's query, which may contain tokens.
 
-import { parseRetryAfterMs, retryWaits } from '../base/retry.ts';
+import { exponentialBackoff, parseRetryAfterMs } from '../base/retry.ts';
 import type { OutputComponents } from './output.ts';
 
-export interface SenderInit extends OutputComponents {
+export interface BatchSenderInit extends OutputComponents {
   /** Name of the output, for messages. */
   readonly name: string;
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly random: () => number;
   /** Parses a successful response for rejected data points. Returns null if all were accepted. */
-  readonly rejection?: (answer: string) => Rejection | null;
+  readonly rejection?: (response: string) => PartialRejection | null;
   /** Returns true for statuses that are retried. Default: 429 and all 5xx. */
-  readonly isPassing?: (status: number) => boolean;
-  readonly post?: Post;
+  readonly isRetryable?: (status: number) => boolean;
+  readonly post?: PostBatch;
 }
 
-export interface Rejection {
+export interface PartialRejection {
   readonly points: number;
   /** Empty if the receiver gives no reason. */
   readonly why: string;
 }
 
-export type Post = (url: string, headers: Readonly<Record<string, string>>, body: Uint8Array, signal: AbortSignal) => Promise<Answer>;
+export type PostBatch = (
+  url: string,
+  headers: Readonly<Record<string, string>>,
+  body: Uint8Array,
+  signal: AbortSignal,
+) => Promise<BatchResponse>;
 
-export interface Answer {
+export interface BatchResponse {
   readonly status: number;
   readonly retryAfter: string | null;
   readonly text: string;
 }
 
-export interface Sender {
+export interface BatchSender {
   /** Queues the batches of one snapshot. */
   push(bodies: readonly Uint8Array[]): void;
   /** Sends the final batches and drops those still queued, because the final ones contain the cumulative totals. */
@@ -43,29 +48,29 @@ export interface Sender {
 const BODIES_MAX = 64;
 const BYTES_MAX = 32 * 1024 * 1024;
 const ATTEMPT_MS_MAX = 10_000;
-const backOffMs = retryWaits({ firstMs: 500, maxMs: 30_000 });
+const backOffMs = exponentialBackoff({ firstMs: 500, maxMs: 30_000 });
 /** A longer Retry-After is capped, because the run might end before it expires. */
 const RETRY_AFTER_MS_MAX = 60_000;
-const ANSWER_CHARS_MAX = 64 * 1024;
+const RESPONSE_CHARS_MAX = 64 * 1024;
 const NOTES_MAX = 20;
 
 /** The default retryable statuses: rate limiting and server errors. */
 const isServerError = (status: number): boolean => status === 429 || status >= 500;
-const shown = (url: string): string => {
+const redactedUrl = (url: string): string => {
   const { origin, pathname } = new URL(url);
   return `${origin}${pathname}`;
 };
 
 /** Redirects are rejected, because they would forward the headers to another host. */
-const postByFetch: Post = async (url, headers, body, signal) => {
-  const answer = await fetch(url, { method: 'POST', headers, body: new Uint8Array(body), signal, redirect: 'error' });
+const postByFetch: PostBatch = async (url, headers, body, signal) => {
+  const response = await fetch(url, { method: 'POST', headers, body: new Uint8Array(body), signal, redirect: 'error' });
   let text = '';
   const decoder = new TextDecoder();
-  for await (const chunk of answer.body ?? []) {
+  for await (const chunk of response.body ?? []) {
     text += decoder.decode(chunk as Uint8Array, { stream: true });
-    if (text.length > ANSWER_CHARS_MAX) break;
+    if (text.length > RESPONSE_CHARS_MAX) break;
   }
-  return { status: answer.status, retryAfter: answer.headers.get('retry-after'), text: text.slice(0, ANSWER_CHARS_MAX) };
+  return { status: response.status, retryAfter: response.headers.get('retry-after'), text: text.slice(0, RESPONSE_CHARS_MAX) };
 };
 
 /** Parses Retry-After as seconds or a date (RFC 9110, 10.2.3). Returns 0 if it is missing or invalid. */
@@ -73,11 +78,11 @@ export function retryAfterMs(text: string | null, wallMs: number): number {
   return Math.min(RETRY_AFTER_MS_MAX, parseRetryAfterMs(text, wallMs) ?? 0);
 }
 
-export const createSender = (init: SenderInit): Sender => new Sending(init);
+export const createBatchSender = (init: BatchSenderInit): BatchSender => new HttpBatchSender(init);
 
 /** The sender's lifecycle: idle, sending, backing off, finishing, finished. */
-class Sending implements Sender {
-  readonly #init: SenderInit;
+class HttpBatchSender implements BatchSender {
+  readonly #init: BatchSenderInit;
   readonly #over = new AbortController();
   #queue: Uint8Array[] = [];
   #bytes = 0;
@@ -93,7 +98,7 @@ class Sending implements Sender {
   #notes = 0;
   #wake: () => void = () => {};
 
-  constructor(init: SenderInit) {
+  constructor(init: BatchSenderInit) {
     this.#init = init;
   }
 
@@ -115,9 +120,9 @@ class Sending implements Sender {
     this.#wake();
     await this.#pumping;
     cancel();
-    if (this.#rejected > 0) this.#say('warning', `${shown(this.#init.url)} rejected ${this.#rejected} data points in total`, true);
+    if (this.#rejected > 0) this.#notify('warning', `${redactedUrl(this.#init.url)} rejected ${this.#rejected} data points in total`, true);
     const missing = this.#dropped + this.#queue.length;
-    if (missing > 0) this.#say('warning', `${missing} of ${this.#sent + missing} batches were not delivered${this.#totals()}`, true);
+    if (missing > 0) this.#notify('warning', `${missing} of ${this.#sent + missing} batches were not delivered${this.#totals()}`, true);
   }
 
   #totals(): string {
@@ -164,21 +169,22 @@ class Sending implements Sender {
 
   /** Returns the wait before the next attempt. */
   async #attempt(body: Uint8Array): Promise<number> {
-    const { url, headers, clock, rejection, isPassing = isServerError, post = postByFetch } = this.#init;
+    const { url, headers, clock, rejection, isRetryable = isServerError, post = postByFetch } = this.#init;
     const attempt = new AbortController();
     const cancel = clock.after(ATTEMPT_MS_MAX, () => attempt.abort());
     try {
-      const answer = await post(url, headers, body, AbortSignal.any([attempt.signal, this.#over.signal]));
-      if (isPassing(answer.status)) return this.#failed(`returned ${answer.status}`, retryAfterMs(answer.retryAfter, clock.wallMs()));
-      if (answer.status < 200 || answer.status > 299) {
+      const response = await post(url, headers, body, AbortSignal.any([attempt.signal, this.#over.signal]));
+      if (isRetryable(response.status))
+        return this.#failed(`returned ${response.status}`, retryAfterMs(response.retryAfter, clock.wallMs()));
+      if (response.status < 200 || response.status > 299) {
         this.#drop(body);
-        this.#refused(answer);
+        this.#rejectedBatch(response);
         return 0;
       }
       this.#remove(body);
       this.#sent += 1;
       this.#recovered();
-      this.#count(rejection?.(answer.text) ?? null);
+      this.#count(rejection?.(response.text) ?? null);
       return 0;
     } catch (error) {
       if (this.#over.signal.aborted) return 0;
@@ -188,33 +194,36 @@ class Sending implements Sender {
     }
   }
 
-  #failed(what: string, askedMs: number): number {
+  #failed(what: string, requestedMs: number): number {
     this.#failures += 1;
-    if (this.#failures === 1) this.#say('warning', `${shown(this.#init.url)} ${what}; retrying while the run continues`);
-    return Math.max(askedMs, backOffMs(this.#failures, this.#init.random()));
+    if (this.#failures === 1) this.#notify('warning', `${redactedUrl(this.#init.url)} ${what}; retrying while the run continues`);
+    return Math.max(requestedMs, backOffMs(this.#failures, this.#init.random()));
   }
 
-  #refused({ status, text }: Answer): void {
+  #rejectedBatch({ status, text }: BatchResponse): void {
     this.#failures += 1;
     const why = text.replaceAll(/\s+/g, ' ').trim().slice(0, 200);
     const hint = status === 401 || status === 403 ? '; pass credentials in environment variables (node/outputs/README.md)' : '';
     if (this.#failures === 1)
-      this.#say('warning', `${shown(this.#init.url)} rejected a batch with status ${status}${why === '' ? '' : `: ${why}`}${hint}`);
+      this.#notify(
+        'warning',
+        `${redactedUrl(this.#init.url)} rejected a batch with status ${status}${why === '' ? '' : `: ${why}`}${hint}`,
+      );
   }
 
   #recovered(): void {
-    if (this.#failures > 0) this.#say('info', `${shown(this.#init.url)} is accepting batches again`);
+    if (this.#failures > 0) this.#notify('info', `${redactedUrl(this.#init.url)} is accepting batches again`);
     this.#failures = 0;
   }
 
   /** A receiver that rejects a point rejects similar ones in every batch, so only the first rejection and the total are reported. */
-  #count(rejection: Rejection | null): void {
+  #count(rejection: PartialRejection | null): void {
     if (rejection === null) return;
     const { points, why } = rejection;
     if (this.#rejected === 0)
-      this.#say(
+      this.#notify(
         'warning',
-        `${shown(this.#init.url)} accepted a batch partially and rejected ${points} data points${why === '' ? '' : `: ${why}`}`,
+        `${redactedUrl(this.#init.url)} accepted a batch partially and rejected ${points} data points${why === '' ? '' : `: ${why}`}`,
       );
     this.#rejected += points;
   }
@@ -234,7 +243,7 @@ class Sending implements Sender {
     });
   }
 
-  #say(level: 'info' | 'warning', text: string, isLast = false): void {
+  #notify(level: 'info' | 'warning', text: string, isLast = false): void {
     this.#notes += 1;
     if (this.#notes <= NOTES_MAX || isLast) this.#init.note(level, `--out ${this.#init.name}: ${text}`);
   }

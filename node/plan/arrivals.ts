@@ -5,8 +5,8 @@
 
 import { unreachable } from '../base/assert.ts';
 import { hashInts, mix32 } from '../base/rng.ts';
-import type { Spread } from './option-shapes.ts';
-import type { Segment } from './scenario-types.ts';
+import type { DurationDistribution } from './option-shapes.ts';
+import type { LoadSegment } from './scenario-types.ts';
 
 /** Mixes one integer into a key. The same step as hashInts but without rest arguments, because a large plan makes millions of draws. */
 export const mixKey = (key: number, value: number): number => mix32((Math.imul(key, 0x01000193) ^ value) | 0);
@@ -15,20 +15,20 @@ export const mixKey = (key: number, value: number): number => mix32((Math.imul(k
 export const uniformOf = (key: number): number => (mix32(key) + 0.5) / 4294967296;
 
 /** Returns the expected number of arrivals over the whole curve, which is the integral of the rate. */
-export function cumulativeTotal(segments: readonly Segment[]): number {
+export function cumulativeTotal(segments: readonly LoadSegment[]): number {
   let total = 0;
   for (const segment of segments) total += areaOf(segment);
   return total;
 }
 
-const areaOf = ({ fromMs, toMs, fromLevel, toLevel }: Segment): number => ((fromLevel + toLevel) / 2) * ((toMs - fromMs) / 1000);
+const areaOf = ({ fromMs, toMs, fromLevel, toLevel }: LoadSegment): number => ((fromLevel + toLevel) / 2) * ((toMs - fromMs) / 1000);
 
 /**
  * Calls `visit(index, startMs)` for each arrival in order. `points` returns the operational time of arrival i, and must
  * be non-decreasing.
  */
 export function forEachArrival(
-  segments: readonly Segment[],
+  segments: readonly LoadSegment[],
   points: (index: number) => number,
   visit: (index: number, startMs: number) => void,
 ): void {
@@ -51,7 +51,7 @@ export function forEachArrival(
  * Returns the milliseconds into the segment at which its area reaches `area`. Solves a t + (b - a) t^2 / 2T in the form
  * that avoids catastrophic cancellation.
  */
-function timeOfArea({ fromMs, toMs, fromLevel, toLevel }: Segment, area: number): number {
+function timeOfArea({ fromMs, toMs, fromLevel, toLevel }: LoadSegment, area: number): number {
   const lengthS = (toMs - fromMs) / 1000;
   const slope = (toLevel - fromLevel) / lengthS;
   const root = Math.sqrt(Math.max(0, fromLevel * fromLevel + 2 * slope * area));
@@ -77,7 +77,7 @@ export function poissonPoints(seed: number, groupIndex: number): (index: number)
 }
 
 /** Draws a duration in milliseconds from a distribution, using one or two uniform numbers derived from the key. Never negative. */
-export function drawSpread(spread: Spread, key: number): number {
+export function drawDuration(spread: DurationDistribution, key: number): number {
   const first = spread.distribution === 'fixed' ? 0 : uniformOf(mixKey(key, 1));
   switch (spread.distribution) {
     case 'fixed':
@@ -85,27 +85,23 @@ export function drawSpread(spread: Spread, key: number): number {
     case 'uniform':
       return spread.minMs + first * (spread.maxMs - spread.minMs);
     case 'exponential':
-      return within(-Math.log(first) * spread.meanMs, spread.minMs, spread.maxMs);
+      return clamp(-Math.log(first) * spread.meanMs, spread.minMs, spread.maxMs);
     case 'normal':
-      return within(spread.meanMs + spread.deviationMs * standardNormal(first, uniformOf(mixKey(key, 2))), 0, spread.maxMs);
+      return clamp(spread.meanMs + spread.deviationMs * standardNormal(first, uniformOf(mixKey(key, 2))), 0, spread.maxMs);
     case 'lognormal':
-      return within(
-        spread.medianMs * Math.exp(spread.sigma * standardNormal(first, uniformOf(mixKey(key, 2)))),
-        spread.minMs,
-        spread.maxMs,
-      );
+      return clamp(spread.medianMs * Math.exp(spread.sigma * standardNormal(first, uniformOf(mixKey(key, 2)))), spread.minMs, spread.maxMs);
     default:
       return unreachable(spread);
   }
 }
 
-const within = (value: number, min: number, max: number): number => Math.min(max, Math.max(min, value));
+const clamp = (value: number, min: number, max: number): number => Math.min(max, Math.max(min, value));
 
 /** The Box-Muller transform (1958). Returns one value of the pair. */
 const standardNormal = (first: number, second: number): number => Math.sqrt(-2 * Math.log(first)) * Math.cos(2 * Math.PI * second);
 
 /** Returns the mean duration in milliseconds before clamping, for estimates shown to the user. */
-export function meanOf(spread: Spread): number {
+export function meanDurationOf(spread: DurationDistribution): number {
   switch (spread.distribution) {
     case 'fixed':
       return spread.ms;

@@ -17,7 +17,7 @@ interface Planned {
   readonly plan: Plan;
 }
 
-interface GroupCut {
+interface GroupSharding {
   stripes: number;
   readonly stripesMax: number;
   readonly millicores: number;
@@ -26,28 +26,28 @@ interface GroupCut {
 }
 
 /** Returns the input with a plan for `nodes` load nodes. Shards only become smaller, and an explicit `shards.endpoints` is kept. */
-export function cutForNodes<T extends Planned>(planned: T, nodes: number): T {
+export function shardForNodes<T extends Planned>(planned: T, nodes: number): T {
   const { scenario, plan } = planned;
   if (scenario.shardEndpoints !== null) return planned;
-  const cuts = groupCuts(planned, nodes * SHARDS_PER_NODE);
+  const shardings = groupShardings(planned, nodes * SHARDS_PER_NODE);
   // When SHARDS_MAX is too small for all groups, each pool first gets a shard for every node, because any pool may hold
   // nearly all nodes. The remainder goes to the groups with the most expensive shards.
-  const byNeed = (a: GroupCut, b: GroupCut): number =>
+  const byNeed = (a: GroupSharding, b: GroupSharding): number =>
     Math.min(a.pool.shards, nodes) - Math.min(b.pool.shards, nodes) || b.millicores / b.stripes - a.millicores / a.stripes;
   for (let total = plan.shards.length; total < SHARDS_MAX; total++) {
-    const open = cuts.filter(({ stripes, stripesMax }) => stripes < stripesMax);
+    const open = shardings.filter(({ stripes, stripesMax }) => stripes < stripesMax);
     if (open.length === 0) break;
-    const neediest = open.reduce((best, cut) => (byNeed(cut, best) < 0 ? cut : best));
+    const neediest = open.reduce((best, sharding) => (byNeed(sharding, best) < 0 ? sharding : best));
     neediest.stripes += 1;
     neediest.pool.shards += 1;
   }
-  const counts = cuts.map(({ stripes }) => stripes);
+  const counts = shardings.map(({ stripes }) => stripes);
   return { ...planned, plan: withStripes(scenario, plan, counts) };
 }
 
-function groupCuts({ scenario, plan }: Planned, stripesWanted: number): GroupCut[] {
+function groupShardings({ scenario, plan }: Planned, stripesWanted: number): GroupSharding[] {
   const shardsOf = Map.groupBy(plan.shards, ({ groupIndex }) => groupIndex);
-  const pools = new Map<string, GroupCut['pool']>();
+  const pools = new Map<string, GroupSharding['pool']>();
   return scenario.groups.map((group) => {
     const shards = shardsOf.get(group.index) ?? [];
     const key = canonicalJson(group.constraints);
@@ -60,7 +60,7 @@ function groupCuts({ scenario, plan }: Planned, stripesWanted: number): GroupCut
 }
 
 /** Validates shard counts from a manifest: each group has at least one shard, and the total stays within SHARDS_MAX. */
-export function isValidCut(plan: Plan, counts: readonly number[]): boolean {
+export function areValidShardCounts(plan: Plan, counts: readonly number[]): boolean {
   const meetingShards = plan.shards.filter(({ kind }) => kind === 'meetings').length;
   const total = counts.reduce((sum, count) => sum + count, meetingShards);
   return counts.length === stripeCounts(plan).length && counts.every((count) => count >= 1) && total <= SHARDS_MAX;

@@ -48,7 +48,7 @@ export interface PlannedFault extends Fault {
   readonly recoverMsMax: number;
 }
 
-export interface Timetable {
+export interface FaultSchedule {
   readonly faults: readonly PlannedFault[];
   /** Thresholds that must hold before each fault, and again after it. */
   readonly steady: readonly Threshold[];
@@ -58,7 +58,7 @@ export interface Timetable {
   readonly scoutsExpected: number;
 }
 
-export const FAULT_BOUNDS = {
+export const FAULT_LIMITS = {
   /** Per scenario. */
   faultsMax: 100,
   /** Per search. */
@@ -68,7 +68,7 @@ export const FAULT_BOUNDS = {
 export const hasLabels = (labels: Labels, wanted: Labels): boolean =>
   Object.entries(wanted).every(([name, value]) => labels[name] === value);
 
-export const isWhere = (labels: Labels, where: Fault['where']): boolean => where.some((wanted) => hasLabels(labels, wanted));
+export const matchesWhere = (labels: Labels, where: Fault['where']): boolean => where.some((wanted) => hasLabels(labels, wanted));
 
-export const countOfPick = (pick: HostPick, matching: number): number =>
+export const pickCount = (pick: HostPick, matching: number): number =>
   Math.min(matching, 'count' in pick ? pick.count : Math.ceil(pick.share * matching - 1e-9));

@@ -17,16 +17,16 @@ export function whenText({ when }: Pick<PlannedFault, 'when'>): string {
   return when.waitMs === 0 ? after : `${formatDuration(when.waitMs)} ${after}`;
 }
 
-function pickText(pick: HostPick, who: string): string {
-  if ('count' in pick) return pick.count === 1 ? `one ${who}` : `${pick.count} ${who}s`;
-  return pick.share === 1 ? `all ${who}s` : `${Number((pick.share * 100).toPrecision(6))}% of the ${who}s`;
+function pickText(pick: HostPick, noun: string): string {
+  if ('count' in pick) return pick.count === 1 ? `one ${noun}` : `${pick.count} ${noun}s`;
+  return pick.share === 1 ? `all ${noun}s` : `${Number((pick.share * 100).toPrecision(6))}% of the ${noun}s`;
 }
 
 export function whereText({ actor, where, pick }: Fault): string {
   if (actor === 'coordinator') return 'the coordinator';
-  const who = pickText(pick, actor === 'scout' ? 'scout' : 'load node');
+  const noun = pickText(pick, actor === 'scout' ? 'scout' : 'load node');
   const labels = where.map(labelsText);
-  return labels.includes('') ? who : `${who} with ${labels.join(' or ')}`;
+  return labels.includes('') ? noun : `${noun} with ${labels.join(' or ')}`;
 }
 
 export function searchText(search: FaultSearch): string {
@@ -34,13 +34,13 @@ export function searchText(search: FaultSearch): string {
   return `one more host each round, up to ${pickText(search.pickMax, 'host')}`;
 }
 
-export function timetableText(fault: PlannedFault): string {
+export function scheduledFaultText(fault: PlannedFault): string {
   const length = fault.forMs === 0 ? '' : `, for ${formatDuration(fault.forMs)}`;
   return `${whenText(fault)}${length}: ${fault.text}`;
 }
 
 /** A request to inject a fault, as the user typed it. */
-export interface BreakWish {
+export interface BreakRequest {
   /** The name of a scenario fault, or a fault type. */
   readonly fault: string;
   /** YAML. */
@@ -51,10 +51,10 @@ export interface BreakWish {
 }
 
 /** Returns the equivalent `break` command line. */
-export const breakWords = (wish: BreakWish): string[] => [
-  ...['quilt-swarm', 'break', wish.fault],
-  ...(wish.options === undefined ? [] : [wish.options]),
-  ...(wish.for === undefined ? [] : ['--for', wish.for]),
-  ...Object.entries(wish.where ?? {}).flatMap((pair) => ['--where', pair.join('=')]),
-  ...(wish.pick === undefined ? [] : ['--pick', wish.pick]),
+export const breakArgv = (request: BreakRequest): string[] => [
+  ...['quilt-swarm', 'break', request.fault],
+  ...(request.options === undefined ? [] : [request.options]),
+  ...(request.for === undefined ? [] : ['--for', request.for]),
+  ...Object.entries(request.where ?? {}).flatMap((pair) => ['--where', pair.join('=')]),
+  ...(request.pick === undefined ? [] : ['--pick', request.pick]),
 ];

@@ -6,7 +6,7 @@ import type { Shard } from './plan-types.ts';
 import type { HeldConnections, ValidScenario } from './scenario-types.ts';
 
 /** Adds a breakdown by URL, for endpoints whose connections do not all go to their first target. */
-export interface HeldAtPlaces extends HeldConnections {
+export interface HeldConnectionsByUrl extends HeldConnections {
   readonly places?: readonly (HeldConnections & { readonly url: string })[];
 }
 
@@ -14,13 +14,13 @@ export interface HeldAtPlaces extends HeldConnections {
 export const WORKERS_MAX = 256;
 
 /** File descriptors that a worker reserves for programs, logs and auxiliary HTTP calls. */
-const FILES_KEPT = 400;
+const RESERVED_FILES = 400;
 
 /**
  * Returns how many connections one worker can hold. At least a quarter of the limit, or a very low limit would need a
  * process for every few endpoints.
  */
-export const connectionsPerWorker = (openFilesMax: number): number => Math.max(Math.ceil(openFilesMax / 4), openFilesMax - FILES_KEPT);
+export const connectionsPerWorker = (openFilesMax: number): number => Math.max(Math.ceil(openFilesMax / 4), openFilesMax - RESERVED_FILES);
 
 /** Returns the peak number of connections of a shard's endpoints. */
 export const connectionsOf = (scenario: ValidScenario, { groupIndex, activeMax }: Shard): number =>

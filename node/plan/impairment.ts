@@ -4,10 +4,10 @@
 // packets.
 
 import { z } from 'zod';
-import { bitrateShape, durationShape, nameShape, shareShape } from './option-shapes.ts';
+import { bitrateSchema, durationSchema, nameSchema, percentageSchema } from './option-shapes.ts';
 
 /** The conditions in one direction. Probabilities are from 0 to 1. */
-export interface Conditions {
+export interface LinkConditions {
   /** Independent loss probability per packet, in addition to burst loss. */
   readonly loss: number;
   /** `everyMs` is the mean time between the starts of bursts, and `lengthMs` their mean duration. */
@@ -24,12 +24,12 @@ export interface Conditions {
 
 /** Null means that the direction is not impaired. */
 export interface Impairment {
-  readonly up: Conditions | null;
-  readonly down: Conditions | null;
+  readonly up: LinkConditions | null;
+  readonly down: LinkConditions | null;
 }
 
 /** The impairment of a fraction of a group's callers, for their whole sessions. */
-export interface MixPart extends Impairment {
+export interface ImpairmentMixPart extends Impairment {
   /** The value of their `network` tag. */
   readonly name: string;
   readonly share: number;
@@ -42,7 +42,7 @@ export const NETWORK_TAG = 'network';
 const CLEAN_NETWORK = 'clean';
 
 /** Returns a group's mix, plus an unimpaired part for any remainder. */
-export function withCleanRest(mix: readonly MixPart[]): readonly MixPart[] {
+export function withUnimpairedRemainder(mix: readonly ImpairmentMixPart[]): readonly ImpairmentMixPart[] {
   const share = mix.reduce((rest, part) => rest - part.share, 1);
   return share < 1e-9 ? mix : [...mix, { name: CLEAN_NETWORK, share, up: null, down: null }];
 }
@@ -53,29 +53,29 @@ const QUEUE_MS = 200;
 /** Each part has a separate series for every metric of the group. */
 const PARTS_MAX = 8;
 
-const waitShape = durationShape.refine((ms) => ms <= WAIT_MS_MAX, { message: `at most ${WAIT_MS_MAX / 1000}s` });
+const waitSchema = durationSchema.refine((ms) => ms <= WAIT_MS_MAX, { message: `at most ${WAIT_MS_MAX / 1000}s` });
 
-const conditionsShape = z
+const conditionsSchema = z
   .strictObject({
-    loss: shareShape.meta({ description: 'Random, independent packet loss, such as 2%.' }),
+    loss: percentageSchema.meta({ description: 'Random, independent packet loss, such as 2%.' }),
     bursts: z
-      .strictObject({ every: durationShape, length: durationShape, loss: shareShape.optional() })
+      .strictObject({ every: durationSchema, length: durationSchema, loss: percentageSchema.optional() })
       .refine(({ every, length }) => length >= 1 && length < every, { message: '`length` must be at least 1ms, and less than `every`' })
       .meta({ description: 'Bursts in which all packets, or the percentage `loss`, are lost. Both durations are means.' }),
-    delay: waitShape.meta({ description: 'One-way delay, such as 40ms.' }),
-    jitter: waitShape.meta({ description: 'Maximum variation of the delay in either direction. Packets keep their order.' }),
-    reorder: shareShape.meta({ description: 'Percentage of packets that arrive 30 ms late, after later packets.' }),
-    duplicate: shareShape.meta({ description: 'Percentage of packets that are duplicated.' }),
-    bandwidth: bitrateShape.meta({
+    delay: waitSchema.meta({ description: 'One-way delay, such as 40ms.' }),
+    jitter: waitSchema.meta({ description: 'Maximum variation of the delay in either direction. Packets keep their order.' }),
+    reorder: percentageSchema.meta({ description: 'Percentage of packets that arrive 30 ms late, after later packets.' }),
+    duplicate: percentageSchema.meta({ description: 'Percentage of packets that are duplicated.' }),
+    bandwidth: bitrateSchema.meta({
       description: 'Bandwidth limit for all streams of a caller, including IP and UDP headers, such as 800kbit.',
     }),
-    queue: waitShape.meta({ description: 'How long a packet may queue for bandwidth before it is dropped. Default: 200ms.' }),
+    queue: waitSchema.meta({ description: 'How long a packet may queue for bandwidth before it is dropped. Default: 200ms.' }),
   })
   .partial();
 
-const linkShape = conditionsShape.extend({
-  up: conditionsShape.optional().meta({ description: 'Applies only to packets that the caller sends.' }),
-  down: conditionsShape.optional().meta({ description: 'Applies only to packets that the caller receives.' }),
+const linkSchema = conditionsSchema.extend({
+  up: conditionsSchema.optional().meta({ description: 'Applies only to packets that the caller sends.' }),
+  down: conditionsSchema.optional().meta({ description: 'Applies only to packets that the caller receives.' }),
 });
 
 /** Round numbers, not measurements. They are part of the hashed plan of any scenario that uses them, so they must not change. */
@@ -86,19 +86,19 @@ const PRESETS = {
   '3g': { loss: '1.5%', delay: '100ms', jitter: '30ms', up: { bandwidth: '400kbit' }, down: { bandwidth: '1.5Mbit' } },
   satellite: { loss: '0.5%', delay: '300ms', jitter: '10ms', up: { bandwidth: '2Mbit' }, down: { bandwidth: '15Mbit' } },
   offline: { loss: '100%' },
-} as const satisfies Record<string, z.input<typeof linkShape>>;
+} as const satisfies Record<string, z.input<typeof linkSchema>>;
 
-export const presetShape = z.enum(Object.keys(PRESETS) as (keyof typeof PRESETS)[]);
+export const presetSchema = z.enum(Object.keys(PRESETS) as (keyof typeof PRESETS)[]);
 
 /** The keys shared by a group's impairment and the fault. Each adds its own keys and then applies `checkImpairment`. */
-export const impairmentShape = linkShape.extend({
-  preset: presetShape.optional().meta({ description: 'Predefined conditions. Other keys override its values.' }),
-  share: shareShape.optional().meta({ description: 'Percentage of the callers that are affected. Default: 100%.' }),
+export const impairmentSchema = linkSchema.extend({
+  preset: presetSchema.optional().meta({ description: 'Predefined conditions. Other keys override its values.' }),
+  share: percentageSchema.optional().meta({ description: 'Percentage of the callers that are affected. Default: 100%.' }),
 });
-type Written = z.output<typeof impairmentShape>;
+type ImpairmentInput = z.output<typeof impairmentSchema>;
 
-function conditionsOf(written: Written, direction: keyof Impairment): Conditions | null {
-  const preset = linkShape.parse(written.preset === undefined ? {} : PRESETS[written.preset]);
+function conditionsOf(written: ImpairmentInput, direction: keyof Impairment): LinkConditions | null {
+  const preset = linkSchema.parse(written.preset === undefined ? {} : PRESETS[written.preset]);
   const all = { ...preset, ...preset[direction], ...written, ...written[direction] };
   const { loss = 0, bursts, jitter = 0, delay = jitter, reorder = 0, duplicate = 0, bandwidth = null, queue = QUEUE_MS } = all;
   if (loss + delay + jitter + reorder + duplicate === 0 && bursts === undefined && bandwidth === null) return null;
@@ -114,9 +114,12 @@ function conditionsOf(written: Written, direction: keyof Impairment): Conditions
   };
 }
 
-export const impairmentOf = (written: Written): Impairment => ({ up: conditionsOf(written, 'up'), down: conditionsOf(written, 'down') });
+export const impairmentOf = (written: ImpairmentInput): Impairment => ({
+  up: conditionsOf(written, 'up'),
+  down: conditionsOf(written, 'down'),
+});
 
-export function checkImpairment(written: Written, context: z.RefinementCtx): void {
+export function checkImpairment(written: ImpairmentInput, context: z.RefinementCtx): void {
   if (context.issues.length > 0) return;
   const { up, down } = impairmentOf(written);
   if (up === null && down === null)
@@ -125,19 +128,19 @@ export function checkImpairment(written: Written, context: z.RefinementCtx): voi
   if (early) context.addIssue(`a jitter of ${early.jitterMs}ms needs at least as much delay, but the delay is ${early.delayMs}ms`);
 }
 
-const partShape = impairmentShape
+const partSchema = impairmentSchema
   .extend({
-    name: nameShape
+    name: nameSchema
       .optional()
       .meta({ description: 'Value of the `network` tag for these callers. Default: the name of the preset, or impaired.' }),
   })
   .superRefine(checkImpairment);
 
 /** The `impairment` key of a group. */
-export const mixShape = z
-  .union([presetShape, partShape, z.array(partShape).min(1).max(PARTS_MAX)])
-  .transform((written, context): readonly MixPart[] => {
-    const list: z.output<typeof partShape>[] = typeof written === 'string' ? [{ preset: written }] : [written].flat();
+export const impairmentMixSchema = z
+  .union([presetSchema, partSchema, z.array(partSchema).min(1).max(PARTS_MAX)])
+  .transform((written, context): readonly ImpairmentMixPart[] => {
+    const list: z.output<typeof partSchema>[] = typeof written === 'string' ? [{ preset: written }] : [written].flat();
     const parts = list.map((part) => ({ name: part.name ?? part.preset ?? 'impaired', share: part.share ?? 1, ...impairmentOf(part) }));
     const total = parts.reduce((sum, { share }) => sum + share, 0);
     if (total > 1 + 1e-9)

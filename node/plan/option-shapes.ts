@@ -3,20 +3,20 @@
 // endpoint uses.
 
 import { z } from 'zod';
-import { durationComplaint, parseDuration } from '../base/duration.ts';
+import { durationErrorMessage, parseDuration } from '../base/duration.ts';
 import { parseJsonPath } from '../base/json-path.ts';
 
 /** '500ms', '2s', '1m30s' -> milliseconds. */
-export const durationShape = z
+export const durationSchema = z
   .string()
-  .refine((text) => parseDuration(text) !== null, { error: ({ input }) => durationComplaint(String(input)) })
+  .refine((text) => parseDuration(text) !== null, { error: ({ input }) => durationErrorMessage(String(input)) })
   .transform((text) => parseDuration(text) as number)
   .meta({ description: 'A duration: 500ms, 2s, 1m30s.' });
 
 const BITS = { k: 1e3, m: 1e6, g: 1e9 } as const;
 
 /** '800kbit', '1.5 Mbit/s' -> bits per second. */
-export const bitrateShape = z
+export const bitrateSchema = z
   .string()
   .regex(/^\s*\d+(\.\d+)?\s*[kmg]bit(\/s)?\s*$/i, 'expected a rate such as 800kbit or 1.5Mbit')
   .transform((text) => Number.parseFloat(text) * BITS[(/[kmg]/i.exec(text)?.[0] ?? 'k').toLowerCase() as keyof typeof BITS])
@@ -24,19 +24,19 @@ export const bitrateShape = z
   .meta({ description: 'Bits per second: 800kbit, 1.5Mbit.' });
 
 /** '25%' -> a fraction from 0 to 1. */
-export const shareShape = z
+export const percentageSchema = z
   .string()
   .regex(/^\s*\d+(\.\d+)?\s*%\s*$/, 'must be a percentage such as 10%')
   .transform((text) => Number.parseFloat(text) / 100)
   .refine((share) => share <= 1, { message: 'at most 100%' })
   .meta({ description: 'A percentage: 25%.' });
 
-export const jsonPathShape = z
+export const jsonPathSchema = z
   .string()
   .refine((text) => parseJsonPath(text) !== undefined, { message: 'expected a path such as $.items[0].id (members and indexes only)' })
   .meta({ description: 'A path into a JSON value: $.items[0].id. Members and indexes only.' });
 
-export const regexShape = z
+export const regexSchema = z
   .string()
   .refine(isRegex, { message: 'not a valid regular expression' })
   .meta({ description: 'A JavaScript regular expression.' });
@@ -51,13 +51,13 @@ function isRegex(text: string): boolean {
 }
 
 const distributions = z.union([
-  z.strictObject({ uniform: z.tuple([durationShape, durationShape]) }),
-  z.strictObject({ normal: z.strictObject({ mean: durationShape, deviation: durationShape, max: durationShape.optional() }) }),
-  z.strictObject({ exponential: z.strictObject({ mean: durationShape, max: durationShape.optional() }) }),
+  z.strictObject({ uniform: z.tuple([durationSchema, durationSchema]) }),
+  z.strictObject({ normal: z.strictObject({ mean: durationSchema, deviation: durationSchema, max: durationSchema.optional() }) }),
+  z.strictObject({ exponential: z.strictObject({ mean: durationSchema, max: durationSchema.optional() }) }),
 ]);
 
 /** A fixed duration or a distribution of durations. Drawn values stay within [minMs, maxMs]. */
-export type Spread =
+export type DurationDistribution =
   | { readonly distribution: 'fixed'; readonly ms: number }
   | { readonly distribution: 'uniform'; readonly minMs: number; readonly maxMs: number }
   | { readonly distribution: 'exponential'; readonly meanMs: number; readonly minMs: number; readonly maxMs: number }
@@ -71,8 +71,8 @@ export type Spread =
     };
 
 /** A think time: fixed, or drawn each time from the endpoint's seeded random generator. */
-export type Think = Exclude<Spread, { distribution: 'lognormal' }> | NormalSpread;
-interface NormalSpread {
+export type ThinkTime = Exclude<DurationDistribution, { distribution: 'lognormal' }> | NormalDistribution;
+interface NormalDistribution {
   readonly distribution: 'normal';
   readonly meanMs: number;
   readonly deviationMs: number;
@@ -82,9 +82,9 @@ interface NormalSpread {
 /** Default cap on drawn times, because a long tail must not outlast the run. */
 const TAIL_FACTOR = 10;
 
-export const thinkShape = z
-  .union([durationShape, distributions])
-  .transform((written): Think => {
+export const thinkSchema = z
+  .union([durationSchema, distributions])
+  .transform((written): ThinkTime => {
     if (typeof written === 'number') return { distribution: 'fixed', ms: written };
     if ('uniform' in written) {
       const [one, other] = written.uniform;
@@ -100,7 +100,7 @@ export const thinkShape = z
   .meta({ description: 'A fixed duration, or {uniform: [1s, 3s]}, {normal: {mean, deviation}}, {exponential: {mean}}.' });
 
 /** Draws one think time. `uniform01` returns uniform floats in [0, 1). */
-export function drawThinkMs(think: Think, uniform01: () => number): number {
+export function drawThinkMs(think: ThinkTime, uniform01: () => number): number {
   switch (think.distribution) {
     case 'fixed':
       return think.ms;
@@ -118,7 +118,7 @@ export function drawThinkMs(think: Think, uniform01: () => number): number {
 }
 
 /** HTTP statuses: 200, '2xx', or '200-204'. Output: [from, to] inclusive. */
-export const statusShape = z
+export const statusSchema = z
   .union([
     z.int().min(100).max(599),
     z.string().regex(/^\s*([1-5]xx|[1-5]\d\d(\s*-\s*[1-5]\d\d)?)\s*$/i, 'expected a status such as 200, 2xx or 200-204'),
@@ -132,14 +132,14 @@ export const statusShape = z
   .meta({ description: 'An HTTP status: 200, 2xx or 200-204.' });
 
 /** One status, or several as a list or a comma-separated string. */
-export const statusesShape = z.union([
-  statusShape.transform((one) => [one]),
-  z.array(statusShape).min(1),
+export const statusesSchema = z.union([
+  statusSchema.transform((one) => [one]),
+  z.array(statusSchema).min(1),
   z
     .string()
     .regex(/,/)
     .transform((text): (string | number)[] => text.split(','))
-    .pipe(z.array(statusShape)),
+    .pipe(z.array(statusSchema)),
 ]);
 export type StatusRange = readonly [number, number];
 
@@ -147,15 +147,15 @@ export const isStatusIn = (status: number, ranges: readonly StatusRange[]): bool
   ranges.some(([from, to]) => status >= from && status <= to);
 
 /** Any JSON value, as parsed from YAML. */
-export const jsonShape: z.ZodType<unknown> = z.json();
-export const headerNameShape = z.string().regex(/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/, 'not a valid header name');
-export const headersShape = z.record(headerNameShape, z.string());
-export const nameShape = z.string().regex(/^[A-Za-z_][\w.-]{0,63}$/, 'expected a name of letters, digits, dots and dashes');
+export const jsonSchema: z.ZodType<unknown> = z.json();
+export const headerNameSchema = z.string().regex(/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/, 'not a valid header name');
+export const headersSchema = z.record(headerNameSchema, z.string());
+export const nameSchema = z.string().regex(/^[A-Za-z_][\w.-]{0,63}$/, 'expected a name of letters, digits, dots and dashes');
 
 const SIZE = /^\s*(\d+(?:\.\d+)?)\s*(?:([kmgt])(i?))?b\s*$/i;
 
 /** '500MB', '1.5 GiB' -> bytes. */
-export const sizeShape = z
+export const sizeSchema = z
   .string()
   .refine((text) => SIZE.test(text), 'expected a size such as 500MB or 2GiB')
   .transform((text) => {
@@ -164,4 +164,4 @@ export const sizeShape = z
   })
   .meta({ description: 'Bytes: 500MB, 2GiB.' });
 
-export const absolutePathShape = z.string().regex(/^\/[^\0]*$/, 'expected a path that begins with /');
+export const absolutePathSchema = z.string().regex(/^\/[^\0]*$/, 'expected a path that begins with /');

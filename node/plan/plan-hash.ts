@@ -16,7 +16,7 @@ export function hashOfPlan(scenario: ValidScenario, plan: Omit<Plan, 'hash'>): s
   };
   const hashed = { ...scenario, groups, timetable, files: [], notes: undefined, meetings: hashedMeetings(scenario.meetings) };
   const hash = createHash('sha256');
-  writeCanonicalJson({ scenario: hashed, plan }, (piece) => hash.update(piece));
+  writeCanonicalJson({ scenario: hashed, plan }, (chunk) => hash.update(chunk));
   return hash.digest('hex');
 }
 

@@ -57,12 +57,12 @@ export interface Plan {
 }
 
 /** One session of one endpoint slot, with its start and stop times in ms from T0. Produced per shard, ordered by startMs. */
-export interface EndpointLife {
+export interface PlannedSession {
   readonly groupIndex: number;
   /** The 0-based slot within the group. It determines the random seed, data row and meeting. */
   readonly endpointIndex: number;
   /** The 0-based session number within the slot. A slot has several sessions with sawtooth profiles or churn. */
-  readonly lifeIndex: number;
+  readonly sessionIndex: number;
   /** Meeting index or -1. */
   readonly meetingIndex: number;
   /** Index into the group's data rows or -1. */
@@ -72,7 +72,7 @@ export interface EndpointLife {
 }
 
 /** An operator's command to scale the load from a given time. `factor` multiplies the group's planned curve. */
-export interface ScaleOrder {
+export interface ScaleCommand {
   /** Group name, or '*' for all. */
   readonly group: string;
   /** Multiplies the planned level from `atMs` (ms from T0) onward. 0 <= factor <= 100. */

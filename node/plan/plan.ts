@@ -4,9 +4,9 @@
 // spreads over all others, and number at most SHARDS_MAX, so that the claims fit in the log.
 
 import { assert } from '../base/assert.ts';
-import { forEachLife, WHOLE } from './lives.ts';
+import { forEachSession, WHOLE_GROUP } from './lives.ts';
 import { hashOfPlan } from './plan-hash.ts';
-import type { EndpointLife, Plan, ScaleOrder, Shard } from './plan-types.ts';
+import type { Plan, PlannedSession, ScaleCommand, Shard } from './plan-types.ts';
 import type { ValidGroup, ValidScenario } from './scenario-types.ts';
 
 /** More shards balance better but need larger claims: 4,096 shards take about 40 KB of claim entries. */
@@ -35,7 +35,7 @@ interface Times {
   readonly stops: Float64Array;
 }
 
-interface GroupLives {
+interface GroupSessions {
   readonly group: ValidGroup;
   readonly slots: readonly number[];
   readonly starts: readonly number[];
@@ -49,20 +49,20 @@ interface GroupLives {
  * same on all nodes.
  */
 export function makePlan(scenario: ValidScenario, costs: Readonly<Record<string, number>> = {}): Plan {
-  const groups = scenario.groups.map((group) => livesOf(scenario, group));
+  const groups = scenario.groups.map((group) => sessionsOf(scenario, group));
   const [only] = groups;
   const all = only !== undefined && groups.length === 1 ? only.sorted : sortedTimes(groups);
   const durationMs = all.stops.at(-1) ?? 0;
   const meetingCount = scenario.meetings?.provision == null ? 0 : scenario.meetings.count;
   const sizes = shardCounts(scenario, meetingCount, groups, costs);
   const shards = meetingShards(meetingCount, sizes.meetings, durationMs);
-  groups.forEach((lives, index) => {
-    shards.push(...stripesOf(lives, sizes.groups[index]!, shards.length, meetingCount > 0, costs));
+  groups.forEach((sessions, index) => {
+    shards.push(...stripesOf(sessions, sizes.groups[index]!, shards.length, meetingCount > 0, costs));
   });
   const content = {
     meetingCount,
     endpointCount: all.starts.length,
-    activeMax: mostAtOnce(all),
+    activeMax: peakConcurrency(all),
     durationMs,
     gracefulStopMs: Math.max(scenario.gracefulStopMs, ...scenario.groups.map((group) => group.gracefulStopMs)),
     restartRatePerS: Math.max(1, mostStartsPerSecond(all.starts)),
@@ -84,12 +84,12 @@ export function withStripes(scenario: ValidScenario, plan: Plan, counts: readonl
   if (stripeCounts(plan).every((count, index) => count === counts[index])) return plan;
   const shards = plan.shards.filter(({ kind }) => kind === 'meetings');
   for (const group of scenario.groups)
-    shards.push(...stripesOf(livesOf(scenario, group), counts[group.index]!, shards.length, plan.meetingCount > 0, {}));
+    shards.push(...stripesOf(sessionsOf(scenario, group), counts[group.index]!, shards.length, plan.meetingCount > 0, {}));
   return { ...plan, shards };
 }
 
 /** Returns the peak number of concurrent endpoints in a group. */
-export const activeMaxOf = (scenario: ValidScenario, group: ValidGroup): number => livesOf(scenario, group).activeMax;
+export const activeMaxOf = (scenario: ValidScenario, group: ValidGroup): number => sessionsOf(scenario, group).activeMax;
 
 /**
  * Drops the rows of data tables but keeps their counts, to save memory on a node once the plan is made. Workers keep
@@ -111,20 +111,20 @@ export function withoutRows(scenario: ValidScenario): ValidScenario {
 export function* expandShard(
   scenario: ValidScenario,
   shard: Shard,
-  scales: readonly ScaleOrder[] = [],
+  scales: readonly ScaleCommand[] = [],
   fromMs = 0,
-): Generator<EndpointLife, void, undefined> {
+): Generator<PlannedSession, void, undefined> {
   if (shard.kind === 'meetings') return;
   const group = scenario.groups[shard.groupIndex];
   assert(group !== undefined, 'the shard refers to a group that is not in the scenario');
   const slots: number[] = [];
-  const lives: number[] = [];
+  const sessions: number[] = [];
   const starts: number[] = [];
   const stops: number[] = [];
-  forEachLife(scenario, group, scales, shard, (slot, life, startMs, stopMs) => {
+  forEachSession(scenario, group, scales, shard, (slot, session, startMs, stopMs) => {
     if (stopMs <= fromMs && fromMs > 0) return;
     slots.push(slot);
-    lives.push(life);
+    sessions.push(session);
     starts.push(startMs);
     stops.push(stopMs);
   });
@@ -134,7 +134,7 @@ export function* expandShard(
     yield {
       groupIndex: group.index,
       endpointIndex,
-      lifeIndex: lives[at]!,
+      sessionIndex: sessions[at]!,
       meetingIndex: meetingOf(scenario, group, endpointIndex),
       dataRow: dataRowOf(group, endpointIndex),
       startMs: starts[at]!,
@@ -158,17 +158,17 @@ export function dataRowOf(group: ValidGroup, slot: number): number {
   return row < group.data.rows.length ? row : -1;
 }
 
-function livesOf(scenario: ValidScenario, group: ValidGroup): GroupLives {
+function sessionsOf(scenario: ValidScenario, group: ValidGroup): GroupSessions {
   const slots: number[] = [];
   const starts: number[] = [];
   const stops: number[] = [];
-  forEachLife(scenario, group, [], WHOLE, (slot, _life, startMs, stopMs) => {
+  forEachSession(scenario, group, [], WHOLE_GROUP, (slot, _life, startMs, stopMs) => {
     slots.push(slot);
     starts.push(startMs);
     stops.push(stopMs);
   });
   const sorted = sortedTimes([{ starts, stops }]);
-  return { group, slots, starts, stops, sorted, activeMax: mostAtOnce(sorted) };
+  return { group, slots, starts, stops, sorted, activeMax: peakConcurrency(sorted) };
 }
 
 function sortedTimes(parts: readonly { readonly starts: readonly number[]; readonly stops: readonly number[] }[]): Times {
@@ -186,7 +186,7 @@ function sortedTimes(parts: readonly { readonly starts: readonly number[]; reado
 }
 
 /** Returns the peak number of concurrent sessions. A session that stops just as another starts does not overlap it. */
-function mostAtOnce({ starts, stops }: Times): number {
+function peakConcurrency({ starts, stops }: Times): number {
   let most = 0;
   let stopped = 0;
   for (let started = 0; started < starts.length; started++) {
@@ -214,7 +214,7 @@ function mostStartsPerSecond(starts: Float64Array): number {
 function shardCounts(
   scenario: ValidScenario,
   meetingCount: number,
-  groups: readonly GroupLives[],
+  groups: readonly GroupSessions[],
   costs: Readonly<Record<string, number>>,
 ): { meetings: number; groups: number[] } {
   const meetingsEach = scenario.shardMeetings ?? Math.max(1, Math.min(MEETINGS_PER_SHARD, Math.ceil(meetingCount / SPREAD)));
@@ -225,8 +225,8 @@ function shardCounts(
   });
   const total = wanted.reduce((sum, count) => sum + count, meetings);
   const factor = Math.min(1, (SHARDS_MAX - groups.length - 1) / total);
-  const share = (count: number): number => (count === 0 ? 0 : Math.max(1, Math.floor(count * factor)));
-  return { meetings: share(meetings), groups: wanted.map(share) };
+  const scaleDown = (count: number): number => (count === 0 ? 0 : Math.max(1, Math.floor(count * factor)));
+  return { meetings: scaleDown(meetings), groups: wanted.map(scaleDown) };
 }
 
 function costEachOf({ type, costMillicores, connections }: ValidGroup, activeMax: number, costs: Readonly<Record<string, number>>): number {
@@ -249,12 +249,12 @@ function meetingShards(meetingCount: number, shardCount: number, stopMs: number)
     const first = Math.floor((meetingCount * id) / shardCount);
     const count = Math.floor((meetingCount * (id + 1)) / shardCount) - first;
     const costMillicores = Math.max(1, Math.ceil(count * MEETING_COST_MILLICORES));
-    const place = { meetingFirst: first, meetingCount: count, stripe: 0, stripes: 1, groupIndex: -1, constraints: {} };
+    const position = { meetingFirst: first, meetingCount: count, stripe: 0, stripes: 1, groupIndex: -1, constraints: {} };
     shards.push({
       id,
       kind: 'meetings',
       type: 'http',
-      ...place,
+      ...position,
       count,
       activeMax: count,
       costMillicores,
@@ -267,23 +267,23 @@ function meetingShards(meetingCount: number, shardCount: number, stopMs: number)
 }
 
 function stripesOf(
-  lives: GroupLives,
+  sessions: GroupSessions,
   stripes: number,
   firstId: number,
   areMeetingsProvisioned: boolean,
   costs: Readonly<Record<string, number>>,
 ): Shard[] {
-  const { group } = lives;
+  const { group } = sessions;
   const buckets = Array.from({ length: stripes }, () => ({ starts: [] as number[], stops: [] as number[] }));
-  lives.slots.forEach((slot, at) => {
+  sessions.slots.forEach((slot, at) => {
     const bucket = buckets[slot % stripes]!;
-    bucket.starts.push(lives.starts[at]!);
-    bucket.stops.push(lives.stops[at]!);
+    bucket.starts.push(sessions.starts[at]!);
+    bucket.stops.push(sessions.stops[at]!);
   });
-  const costEach = costEachOf(group, lives.activeMax, costs);
+  const costEach = costEachOf(group, sessions.activeMax, costs);
   return buckets.map((bucket, stripe) => {
     const times = sortedTimes([bucket]);
-    const activeMax = mostAtOnce(times);
+    const activeMax = peakConcurrency(times);
     return {
       id: firstId + stripe,
       kind: 'endpoints',

@@ -3,27 +3,32 @@
 // are enumerated once and cached per group and scale commands, so that each lookup is a binary search even with a
 // million endpoints.
 
-import { forEachLife, WHOLE } from './lives.ts';
-import type { ScaleOrder } from './plan-types.ts';
+import { forEachSession, WHOLE_GROUP } from './lives.ts';
+import type { ScaleCommand } from './plan-types.ts';
 import type { ValidGroup, ValidScenario } from './scenario-types.ts';
-import { levelAt, ordersFor, scaledSegments, wantedSlots } from './shape.ts';
+import { levelAt, scaleCommandsFor, scaledSegments, wantedSlots } from './shape.ts';
 
 /**
  * Returns the planned number of active endpoints in a group at `atMs` from T0, with the scale commands applied. Returns
  * 0 for an unknown group.
  */
-export function plannedActive(scenario: ValidScenario, groupName: string, atMs: number, scales: readonly ScaleOrder[] = []): number {
+export function plannedActive(scenario: ValidScenario, groupName: string, atMs: number, scales: readonly ScaleCommand[] = []): number {
   const group = scenario.groups.find(({ name }) => name === groupName);
   if (group === undefined || atMs < 0) return 0;
-  const orders = ordersFor(group.name, scales);
+  const commands = scaleCommandsFor(group.name, scales);
   if (group.load.unit === 'endpoints' && group.pause === null)
-    return wantedSlots(levelAt(scaledSegments(group.load.segments, orders), atMs));
-  const { starts, stops } = timelineOf(scenario, group, orders);
+    return wantedSlots(levelAt(scaledSegments(group.load.segments, commands), atMs));
+  const { starts, stops } = timelineOf(scenario, group, commands);
   return countUpTo(starts, atMs) - countUpTo(stops, atMs);
 }
 
 /** Samples the planned active endpoints, by group and in total, at `samples` evenly spaced times in [0, durationMs]. */
-export function curve(scenario: ValidScenario, durationMs: number, samples: number, scales: readonly ScaleOrder[] = []): PlannedCurve {
+export function plannedCurve(
+  scenario: ValidScenario,
+  durationMs: number,
+  samples: number,
+  scales: readonly ScaleCommand[] = [],
+): PlannedCurve {
   const stepMs = durationMs / Math.max(1, samples - 1);
   const groups = scenario.groups.map(({ name }) => ({
     name,
@@ -76,15 +81,15 @@ interface Timeline {
 const TIMELINES_MAX = 16;
 const timelines = new WeakMap<ValidGroup, Map<string, Timeline>>();
 
-function timelineOf(scenario: ValidScenario, group: ValidGroup, orders: readonly ScaleOrder[]): Timeline {
+function timelineOf(scenario: ValidScenario, group: ValidGroup, commands: readonly ScaleCommand[]): Timeline {
   const known = timelines.get(group) ?? new Map<string, Timeline>();
   timelines.set(group, known);
-  const key = orders.map(({ factor, atMs }) => `${factor}@${atMs}`).join();
+  const key = commands.map(({ factor, atMs }) => `${factor}@${atMs}`).join();
   const found = known.get(key);
   if (found !== undefined) return found;
   const starts: number[] = [];
   const stops: number[] = [];
-  forEachLife(scenario, group, orders, WHOLE, (_slot, _life, startMs, stopMs) => {
+  forEachSession(scenario, group, commands, WHOLE_GROUP, (_slot, _session, startMs, stopMs) => {
     starts.push(startMs);
     stops.push(stopMs);
   });

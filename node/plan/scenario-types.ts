@@ -6,13 +6,13 @@
 import type { Problem } from '../base/errors.ts';
 import type { Threshold } from '../report/threshold-syntax.ts';
 import type { CallOptions, LinkOptions } from './call-shape.ts';
-import type { Timetable } from './fault-types.ts';
-import type { MixPart } from './impairment.ts';
-import type { Spread } from './option-shapes.ts';
+import type { FaultSchedule } from './fault-types.ts';
+import type { ImpairmentMixPart } from './impairment.ts';
+import type { DurationDistribution } from './option-shapes.ts';
 import type { NodeLossPolicy } from './plan-types.ts';
 
 /** One segment of a piecewise linear curve, over [fromMs, toMs). Segments are contiguous in time, but the level may jump between them. */
-export interface Segment {
+export interface LoadSegment {
   readonly fromMs: number;
   readonly toMs: number;
   readonly fromLevel: number;
@@ -26,11 +26,11 @@ export interface ValidLoad {
    */
   readonly unit: 'endpoints' | 'rate';
   readonly arrivals: 'even' | 'poisson';
-  readonly segments: readonly Segment[];
+  readonly segments: readonly LoadSegment[];
 }
 
 /** The rows of a data table, each a list of strings. Rows are materialized on demand, because there may be millions. */
-export interface Rows extends Iterable<readonly string[]> {
+export interface DataRows extends Iterable<readonly string[]> {
   readonly length: number;
   readonly at: (index: number) => readonly string[] | undefined;
 }
@@ -40,7 +40,7 @@ export interface DataTable {
   readonly file: string;
   readonly unique: boolean;
   readonly columns: readonly string[];
-  readonly rows: Rows;
+  readonly rows: DataRows;
 }
 
 /** Assumed uplink rate of an endpoint that declares none: an audio and video call at 230 kbit/s. */
@@ -71,13 +71,13 @@ export interface ValidGroup {
   readonly meetings: 'round-robin' | 'fill' | null;
   readonly load: ValidLoad;
   /** Session duration. Null means as long as the curve keeps the slot active. */
-  readonly stay: Spread | null;
+  readonly stay: DurationDistribution | null;
   /** Pause between two sessions of one slot. */
-  readonly pause: Spread | null;
+  readonly pause: DurationDistribution | null;
   readonly constraints: Readonly<Record<string, string>>;
   readonly tags: Readonly<Record<string, string>>;
   /** Omitted if no caller of the group is impaired. */
-  readonly impairment?: readonly MixPart[];
+  readonly impairment?: readonly ImpairmentMixPart[];
   readonly data: DataTable | null;
   /** The group's first row of `data`. Groups that use the same unique data get disjoint rows. */
   readonly dataRowFirst: number;
@@ -122,7 +122,7 @@ export interface ValidScenario {
   readonly groups: readonly ValidGroup[];
   readonly thresholds: readonly Threshold[];
   /** The fault schedule. Omitted if the scenario has neither faults nor scouts. */
-  readonly timetable?: Timetable;
+  readonly timetable?: FaultSchedule;
   readonly policies: ValidPolicies;
   readonly deadlineMs: number;
   readonly setupMsMax: number;

@@ -3,11 +3,11 @@
 // which is why the union of all stripes equals the plan (P4).
 
 import { assert } from '../base/assert.ts';
-import type { ScaleOrder } from './plan-types.ts';
-import type { Segment } from './scenario-types.ts';
+import type { ScaleCommand } from './plan-types.ts';
+import type { LoadSegment } from './scenario-types.ts';
 
 /** One stage, with levels resolved to numbers and durations to milliseconds. */
-export type Stage =
+export type LoadStage =
   /** Ramps linearly from the previous level to `to`. */
   | { readonly kind: 'ramp'; readonly to: number; readonly overMs: number }
   | { readonly kind: 'hold'; readonly forMs: number }
@@ -27,8 +27,8 @@ export function wantedSlots(level: number): number {
 }
 
 /** Returns the curve of these stages, starting at time 0 and `startLevel`. Zero-length stages only change the level. */
-export function segmentsOf(stages: readonly Stage[], startLevel = 0): Segment[] {
-  const segments: Segment[] = [];
+export function segmentsOf(stages: readonly LoadStage[], startLevel = 0): LoadSegment[] {
+  const segments: LoadSegment[] = [];
   let level = startLevel;
   let atMs = 0;
   const go = (fromLevel: number, toLevel: number, forMs: number): void => {
@@ -54,10 +54,10 @@ export function segmentsOf(stages: readonly Stage[], startLevel = 0): Segment[] 
 }
 
 /** Returns the end time of the curve in milliseconds. */
-export const endOf = (segments: readonly Segment[]): number => segments.at(-1)?.toMs ?? 0;
+export const curveEndMs = (segments: readonly LoadSegment[]): number => segments.at(-1)?.toMs ?? 0;
 
 /** Returns the highest level of the curve. */
-export function peakOf(segments: readonly Segment[]): number {
+export function curvePeak(segments: readonly LoadSegment[]): number {
   let peak = 0;
   for (const { fromLevel, toLevel } of segments) peak = Math.max(peak, fromLevel, toLevel);
   return peak;
@@ -67,7 +67,7 @@ export function peakOf(segments: readonly Segment[]): number {
  * Returns the level at a given time, by binary search. It is 0 before the curve and from its end onward. At a jump, it
  * is the level after the jump.
  */
-export function levelAt(segments: readonly Segment[], atMs: number): number {
+export function levelAt(segments: readonly LoadSegment[], atMs: number): number {
   let low = 0;
   let high = segments.length - 1;
   while (low <= high) {
@@ -81,42 +81,42 @@ export function levelAt(segments: readonly Segment[], atMs: number): number {
 }
 
 /** Returns the scale commands for a group, sorted by time. Of two with the same time, the later one takes effect. */
-export function ordersFor(group: string, scales: readonly ScaleOrder[]): ScaleOrder[] {
-  const own = scales.filter((order) => order.group === group || order.group === '*');
+export function scaleCommandsFor(group: string, scales: readonly ScaleCommand[]): ScaleCommand[] {
+  const own = scales.filter((command) => command.group === group || command.group === '*');
   return own
-    .map((order, given) => ({ order, given }))
+    .map((command, given) => ({ order: command, given }))
     .sort((a, b) => a.order.atMs - b.order.atMs || a.given - b.given)
-    .map(({ order }) => order);
+    .map(({ order: command }) => command);
 }
 
 /**
  * Returns the curve with scale commands applied. From its time onward, each command's factor multiplies the planned
  * curve; factors do not compound.
  */
-export function scaledSegments(segments: readonly Segment[], orders: readonly ScaleOrder[]): readonly Segment[] {
-  if (orders.length === 0) return segments;
-  const scaled: Segment[] = [];
+export function scaledSegments(segments: readonly LoadSegment[], commands: readonly ScaleCommand[]): readonly LoadSegment[] {
+  if (commands.length === 0) return segments;
+  const scaled: LoadSegment[] = [];
   for (const segment of segments) {
-    const cuts = orders.map((order) => order.atMs).filter((atMs) => atMs > segment.fromMs && atMs < segment.toMs);
+    const cuts = commands.map((command) => command.atMs).filter((atMs) => atMs > segment.fromMs && atMs < segment.toMs);
     const times = [segment.fromMs, ...new Set(cuts), segment.toMs];
     for (let index = 0; index + 1 < times.length; index++) {
       const fromMs = times[index]!;
       const toMs = times[index + 1]!;
-      const factor = factorAt(orders, fromMs);
+      const factor = factorAt(commands, fromMs);
       scaled.push({ fromMs, toMs, fromLevel: levelWithin(segment, fromMs) * factor, toLevel: levelWithin(segment, toMs) * factor });
     }
   }
   return scaled;
 }
 
-function factorAt(orders: readonly ScaleOrder[], atMs: number): number {
+function factorAt(commands: readonly ScaleCommand[], atMs: number): number {
   let factor = 1;
-  for (const order of orders) if (order.atMs <= atMs) factor = order.factor;
+  for (const command of commands) if (command.atMs <= atMs) factor = command.factor;
   assert(factor >= 0 && Number.isFinite(factor), 'a scale factor must be finite and not negative');
   return factor;
 }
 
 /** Returns the level of one segment at a time within it, including its end. */
-function levelWithin({ fromMs, toMs, fromLevel, toLevel }: Segment, atMs: number): number {
+function levelWithin({ fromMs, toMs, fromLevel, toLevel }: LoadSegment, atMs: number): number {
   return atMs === toMs ? toLevel : fromLevel + ((toLevel - fromLevel) * (atMs - fromMs)) / (toMs - fromMs);
 }

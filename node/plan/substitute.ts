@@ -5,9 +5,9 @@
 
 import { nearest } from '../base/suggest.ts';
 import { filters } from './filters.ts';
-import type { EndpointLife, MeetingFacts } from './plan-types.ts';
+import type { MeetingFacts, PlannedSession } from './plan-types.ts';
 import type { ValidGroup, ValidScenario } from './scenario-types.ts';
-import { compileTemplate, type Escape, NAME, REFERENCE } from './template.ts';
+import { compileTemplate, NAME_PATTERN, REFERENCE, type TemplateEscape } from './template.ts';
 
 export type Scalar = string | number | boolean;
 
@@ -15,7 +15,7 @@ export type Scalar = string | number | boolean;
 export const namesIn = (text: string): readonly string[] => compileTemplate(text).names;
 
 /** Matches a string that consists of a single reference. */
-const WHOLE = new RegExp(String.raw`^\$\{\s*(${NAME})\s*\}$`, 'u');
+const SOLE_REFERENCE = new RegExp(String.raw`^\$\{\s*(${NAME_PATTERN})\s*\}$`, 'u');
 
 /** Returns the first malformed reference, such as `${`, `${a b}` or `${x`, or null if there is none. */
 export function malformedReference(text: string): string | null {
@@ -30,8 +30,8 @@ export function malformedReference(text: string): string | null {
  * the value's type, so a number stays a number. `${` inside a value is escaped, so that a value passed with -e is never
  * expanded as a template. `escapeAt` encodes values for their position.
  */
-export function putIn(text: string, known: ReadonlyMap<string, Scalar>, escapeAt?: Escape): Scalar {
-  const whole = WHOLE.exec(text);
+export function substituteKnown(text: string, known: ReadonlyMap<string, Scalar>, escapeAt?: TemplateEscape): Scalar {
+  const whole = SOLE_REFERENCE.exec(text);
   const only = whole === null ? undefined : known.get(whole[1]!);
   if (only !== undefined && typeof only !== 'string') return only;
   return text.replace(REFERENCE, (reference, _literal, name: string | undefined, filter: string | undefined, at: number) => {
@@ -62,17 +62,17 @@ export function nameHint(name: string, known: readonly string[]): string {
  * Returns the flat map of values that a session's templates can reference (EndpointContext.values). `meeting` is null
  * if the group has no meetings.
  */
-export function valuesFor(life: EndpointLife, scenario: ValidScenario, meeting: MeetingFacts | null): Record<string, string> {
-  const group = scenario.groups[life.groupIndex];
+export function valuesFor(session: PlannedSession, scenario: ValidScenario, meeting: MeetingFacts | null): Record<string, string> {
+  const group = scenario.groups[session.groupIndex];
   const values = scenarioValues(scenario);
   if (group === undefined) return values;
   values['group.name'] = group.name;
-  values['endpoint.index'] = String(life.endpointIndex);
-  values['endpoint.id'] = `${group.name}-${life.endpointIndex}`;
-  values['endpoint.life'] = String(life.lifeIndex);
-  if (life.meetingIndex >= 0) values['meeting.index'] = String(life.meetingIndex);
+  values['endpoint.index'] = String(session.endpointIndex);
+  values['endpoint.id'] = `${group.name}-${session.endpointIndex}`;
+  values['endpoint.life'] = String(session.sessionIndex);
+  if (session.meetingIndex >= 0) values['meeting.index'] = String(session.meetingIndex);
   if (meeting !== null) for (const [name, value] of Object.entries(meeting.values)) values[`meeting.${name}`] = value;
-  addDataRow(values, group, life.dataRow);
+  addDataRow(values, group, session.dataRow);
   return values;
 }
 

@@ -6,7 +6,7 @@
 import { EXACT } from '../base/exact-number.ts';
 import { type Filter, filters } from './filters.ts';
 
-export type Values = Readonly<Record<string, string>>;
+export type TemplateValues = Readonly<Record<string, string>>;
 
 export interface Template<Rendered = string> {
   /** The source text, for messages. */
@@ -16,20 +16,23 @@ export interface Template<Rendered = string> {
   /** The rendered result if the template has no references, which lets callers skip rendering. */
   readonly constant: Rendered | undefined;
   /** Returns undefined if a name is in neither map. */
-  readonly render: (values: Values, local?: Values) => Rendered | undefined;
+  readonly render: (values: TemplateValues, local?: TemplateValues) => Rendered | undefined;
 }
 
 /**
  * Chooses the encoding for a value by its position. `before` is the source text up to the reference, and `filter` is
  * the reference's filter name.
  */
-export type Escape = (before: string, filter: string | undefined) => Filter | undefined;
+export type TemplateEscape = (before: string, filter: string | undefined) => Filter | undefined;
 
 /** Pattern of a name. It allows any Unicode letter, because table columns may be named in any language. */
-export const NAME = String.raw`[\p{L}_][\p{L}\p{M}\p{N}_.\-]*`;
+export const NAME_PATTERN = String.raw`[\p{L}_][\p{L}\p{M}\p{N}_.\-]*`;
 
 /** `$${`, or a reference with its name and filter. */
-export const REFERENCE = new RegExp(String.raw`\$(\$\{)|\$\{\s*(${NAME})\s*(?:\|\s*(${Object.keys(filters).join('|')})\s*)?\}`, 'gu');
+export const REFERENCE = new RegExp(
+  String.raw`\$(\$\{)|\$\{\s*(${NAME_PATTERN})\s*(?:\|\s*(${Object.keys(filters).join('|')})\s*)?\}`,
+  'gu',
+);
 
 interface Parts {
   readonly literals: readonly string[];
@@ -39,7 +42,7 @@ interface Parts {
 }
 
 /** Splits a template into n names between n+1 literals. */
-function split(source: string, escapeAt: Escape | undefined): Parts {
+function split(source: string, escapeAt: TemplateEscape | undefined): Parts {
   const literals: string[] = [];
   const names: string[] = [];
   const used: (Filter | undefined)[] = [];
@@ -63,11 +66,11 @@ function split(source: string, escapeAt: Escape | undefined): Parts {
   return { literals, names, filters: used };
 }
 
-export function compileTemplate(source: string, escapeAt?: Escape): Template {
+export function compileTemplate(source: string, escapeAt?: TemplateEscape): Template {
   const { literals, names, filters: used } = split(source, escapeAt);
   const first = literals[0] as string;
   if (names.length === 0) return { source, names, constant: first, render: () => first };
-  const render = (values: Values, local?: Values): string | undefined => {
+  const render = (values: TemplateValues, local?: TemplateValues): string | undefined => {
     let text = first;
     for (let index = 0; index < names.length; index++) {
       const name = names[index] as string;
@@ -84,7 +87,7 @@ export function compileTemplate(source: string, escapeAt?: Escape): Template {
 /** Combines several templates into one. */
 export function joinTemplates<Rendered>(parts: readonly Template[], join: (texts: readonly string[]) => Rendered): Template<Rendered> {
   const names = [...new Set(parts.flatMap((part) => part.names))];
-  const render = (values: Values, local?: Values): Rendered | undefined => {
+  const render = (values: TemplateValues, local?: TemplateValues): Rendered | undefined => {
     const texts: string[] = [];
     for (const part of parts) {
       const text = part.constant ?? part.render(values, local);
@@ -98,7 +101,7 @@ export function joinTemplates<Rendered>(parts: readonly Template[], join: (texts
 }
 
 /** Returns the names in `template` that are in neither map, to explain why rendering returned undefined. */
-export function missingNames(template: Pick<Template, 'names'>, values: Values, local: Values = {}): string[] {
+export function missingNames(template: Pick<Template, 'names'>, values: TemplateValues, local: TemplateValues = {}): string[] {
   return template.names.filter((name) => values[name] === undefined && local[name] === undefined);
 }
 
@@ -117,7 +120,7 @@ export function compileJsonTemplate(json: unknown, numericNames: readonly string
 }
 
 /** A string that consists only of `${name | json}` is replaced by the value itself. */
-const WHOLE_JSON = new RegExp(String.raw`"(\$\{\s*${NAME}\s*\|\s*json\s*\})"`, 'gu');
+const WHOLE_JSON = new RegExp(String.raw`"(\$\{\s*${NAME_PATTERN}\s*\|\s*json\s*\})"`, 'gu');
 
 const NEEDS_ESCAPE = /["\\\u0000-\u001f]/;
 

@@ -7,7 +7,7 @@ import { fail, ok, type Result } from '../base/errors.ts';
 import { keyedRng } from '../base/rng.ts';
 import { IMPAIRED_TYPES, type Impairment, percentText } from './impairment.ts';
 
-export interface Trouble {
+export interface ClientFault {
   /** If empty, all groups that support the fault. */
   readonly groups: readonly string[];
   /** Fraction of each group's endpoints that is affected. */
@@ -18,25 +18,25 @@ export interface Trouble {
 /** The endpoint types that have `Endpoint.cut`. */
 const CUT_TYPES: readonly string[] = ['h323', 'hls', 'http', 'sip', 'viewer', 'webrtc', 'websocket'];
 
-export const groupsShape = z
+export const groupsSchema = z
   .union([z.string().transform((name) => [name]), z.array(z.string()).min(1)])
   .meta({ description: 'A group or a list of groups. Default: all groups that support this fault.' });
 
 /** Returns the names of the affected groups, or a problem if there are none. */
-export function groupsInTrouble(trouble: Trouble, groups: readonly { readonly name: string; readonly type: string }[]): Result<string[]> {
-  const types = trouble.what === 'cut' ? CUT_TYPES : IMPAIRED_TYPES;
-  const refuse = (why: string): Result<string[]> => fail({ code: 'QUILT_FAULT_GROUPS', message: why });
-  const reach = `${trouble.what === 'cut' ? 'a cut' : 'an impairment'} applies only to groups of type ${types.join(', ')}`;
-  for (const name of trouble.groups) {
+export function affectedGroups(fault: ClientFault, groups: readonly { readonly name: string; readonly type: string }[]): Result<string[]> {
+  const types = fault.what === 'cut' ? CUT_TYPES : IMPAIRED_TYPES;
+  const reject = (why: string): Result<string[]> => fail({ code: 'QUILT_FAULT_GROUPS', message: why });
+  const scope = `${fault.what === 'cut' ? 'a cut' : 'an impairment'} applies only to groups of type ${types.join(', ')}`;
+  for (const name of fault.groups) {
     const group = groups.find((each) => each.name === name);
-    if (group === undefined) return refuse(`unknown group '${name}': the scenario has ${groups.map((each) => each.name).join(', ')}`);
-    if (!types.includes(group.type)) return refuse(`${reach}, but '${name}' is of type ${group.type}`);
+    if (group === undefined) return reject(`unknown group '${name}': the scenario has ${groups.map((each) => each.name).join(', ')}`);
+    if (!types.includes(group.type)) return reject(`${scope}, but '${name}' is of type ${group.type}`);
   }
-  const touched = groups.filter(({ name, type }) => (trouble.groups.length === 0 ? types.includes(type) : trouble.groups.includes(name)));
-  return touched.length === 0 ? refuse(`${reach}, but the scenario has none`) : ok(touched.map(({ name }) => name));
+  const affected = groups.filter(({ name, type }) => (fault.groups.length === 0 ? types.includes(type) : fault.groups.includes(name)));
+  return affected.length === 0 ? reject(`${scope}, but the scenario has none`) : ok(affected.map(({ name }) => name));
 }
 
-export function whoText({ groups, share }: Pick<Trouble, 'groups' | 'share'>): string {
+export function affectedCallersText({ groups, share }: Pick<ClientFault, 'groups' | 'share'>): string {
   return `${share === 1 ? 'all' : percentText(share)} of ${groups.length === 0 ? 'the callers' : groups.join(', ')}`;
 }
 
@@ -48,7 +48,7 @@ export function whoText({ groups, share }: Pick<Trouble, 'groups' | 'share'>): s
 const STEPS = { mix: (Math.sqrt(5) - 1) / 2, fault: Math.SQRT2 - 1 } as const;
 
 /** Returns a function that ranks each endpoint of a group in [0, 1). Endpoints ranked below a fraction are selected. */
-export function placesOf(purpose: keyof typeof STEPS, seed: number, groupIndex: number): (endpointIndex: number) => number {
+export function endpointRanker(purpose: keyof typeof STEPS, seed: number, groupIndex: number): (endpointIndex: number) => number {
   const first = keyedRng(seed, groupIndex).float();
   return (endpointIndex) => (first + endpointIndex * STEPS[purpose]) % 1;
 }

@@ -25,7 +25,7 @@ export interface ProgramEnd {
   readonly isStarted: boolean;
   readonly code: number | null;
   /** For display: 'exit code 3', 'signal SIGKILL', or the reason why it did not start. */
-  readonly how: string;
+  readonly description: string;
 }
 
 export interface Program {
@@ -76,13 +76,13 @@ export function startProgram(init: ProgramInit): Program {
   const child: Child = spawn(file, args, { cwd: init.folder, stdio: ['pipe', 'pipe', 'pipe'], detached: true });
   watchExit();
   running.add(child);
-  keepLog(child, init.logPath, init.logBytesMax);
+  captureStderr(child, init.logPath, init.logBytesMax);
   // Ignore write errors. `ended` reports that the program is gone.
   child.stdin.on('error', () => {});
   const ended = new Promise<ProgramEnd>((resolve) => {
-    const end = (isStarted: boolean, code: number | null, how: string): void => {
+    const end = (isStarted: boolean, code: number | null, description: string): void => {
       running.delete(child);
-      resolve({ isStarted, code, how });
+      resolve({ isStarted, code, description });
     };
     child.once('error', (error) => {
       if (child.pid === undefined) end(false, null, error.message);
@@ -105,7 +105,7 @@ function killGroup(child: Child): void {
 }
 
 /** Copies the first `bytesMax` bytes of stderr to a file. The cause of a crash appears early or is repeated. */
-function keepLog(child: Child, path: string, bytesMax: number): void {
+function captureStderr(child: Child, path: string, bytesMax: number): void {
   let fd: number | null = null;
   let written = 0;
   child.stderr.on('data', (chunk: Buffer) => {

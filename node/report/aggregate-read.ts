@@ -5,11 +5,11 @@
 import { highestNumber, holesUpTo } from '../base/number-set.ts';
 import type { MissingWindows } from '../core/events.ts';
 import type { NodeId } from '../core/messages.ts';
-import type { Aggregate, SeriesFold } from './aggregate.ts';
+import type { Aggregate, SeriesTotals } from './aggregate.ts';
 import { METRIC } from './builtin-metrics.ts';
-import { createHistogram, type Histogram, merge } from './histogram.ts';
+import { createHistogram, type Histogram, mergeHistograms } from './histogram.ts';
 import { hasLostPart } from './lost-parts.ts';
-import { ALL_GROUPS, highestOf } from './peaks.ts';
+import { ALL_GROUPS, peakLevelOf } from './peaks.ts';
 import { matchesTags } from './series.ts';
 import type { Tags } from './stats-types.ts';
 import { addTrendCell, rollupKey } from './timeline.ts';
@@ -21,31 +21,31 @@ import { addTrendCell, rollupKey } from './timeline.ts';
 export const LEVEL_STALE_MS = 5000;
 
 /** The merged values that match a selector, over all nodes and the whole run. */
-export type Selected =
+export type SelectedValues =
   | { readonly kind: 'trend'; readonly histogram: Histogram }
   | { readonly kind: 'counter'; readonly sum: number }
   | { readonly kind: 'rate'; readonly pass: number; readonly total: number }
   | { readonly kind: 'gauge'; readonly value: number; readonly min: number; readonly max: number };
 
-export function selectFolds(aggregate: Aggregate, folds: readonly SeriesFold[]): Selected | null {
-  const first = folds[0];
+export function mergeSeriesTotals(aggregate: Aggregate, allTotals: readonly SeriesTotals[]): SelectedValues | null {
+  const first = allTotals[0];
   if (first === undefined) return null;
   switch (first.kind) {
     case 'trend': {
-      if (folds.length === 1) return { kind: 'trend', histogram: first.histogram };
+      if (allTotals.length === 1) return { kind: 'trend', histogram: first.histogram };
       const histogram = createHistogram();
-      for (const fold of folds) if (fold.kind === 'trend') merge(histogram, fold.histogram);
+      for (const totals of allTotals) if (totals.kind === 'trend') mergeHistograms(histogram, totals.histogram);
       return { kind: 'trend', histogram };
     }
     case 'counter':
-      return { kind: 'counter', sum: folds.reduce((sum, fold) => sum + (fold.kind === 'counter' ? fold.sum : 0), 0) };
+      return { kind: 'counter', sum: allTotals.reduce((sum, totals) => sum + (totals.kind === 'counter' ? totals.sum : 0), 0) };
     case 'rate': {
       let pass = 0;
       let total = 0;
-      for (const fold of folds) {
-        if (fold.kind !== 'rate') continue;
-        pass += fold.pass;
-        total += fold.total;
+      for (const totals of allTotals) {
+        if (totals.kind !== 'rate') continue;
+        pass += totals.pass;
+        total += totals.total;
       }
       return { kind: 'rate', pass, total };
     }
@@ -53,13 +53,13 @@ export function selectFolds(aggregate: Aggregate, folds: readonly SeriesFold[]):
       let value = 0;
       let min = Number.POSITIVE_INFINITY;
       let max = Number.NEGATIVE_INFINITY;
-      for (const fold of folds) {
-        if (fold.kind !== 'gauge') continue;
-        min = Math.min(min, fold.min);
-        max = Math.max(max, fold.max);
+      for (const totals of allTotals) {
+        if (totals.kind !== 'gauge') continue;
+        min = Math.min(min, totals.min);
+        max = Math.max(max, totals.max);
         // A gauge value expires with its node, except for the cost, which has already been incurred.
-        const fromMs = fold.metric === METRIC.cost ? Number.NEGATIVE_INFINITY : aggregate.newestStartMs - LEVEL_STALE_MS;
-        for (const reading of fold.byNode.values()) if (reading.startMs >= fromMs) value += reading.last;
+        const fromMs = totals.metric === METRIC.cost ? Number.NEGATIVE_INFINITY : aggregate.newestStartMs - LEVEL_STALE_MS;
+        for (const reading of totals.byNode.values()) if (reading.startMs >= fromMs) value += reading.last;
       }
       return { kind: 'gauge', value, min, max };
     }
@@ -68,11 +68,11 @@ export function selectFolds(aggregate: Aggregate, folds: readonly SeriesFold[]):
 
 /** Returns the groups that a selector matches: one, all, or none if it has other tags. */
 function groupsOf(aggregate: Aggregate, tags: Tags): string[] {
-  const wantsMore = Object.keys(tags).some((name) => name !== 'group');
-  return wantsMore ? [] : [...aggregate.groups.keys()].filter((group) => tags.group === undefined || tags.group === group);
+  const hasOtherTags = Object.keys(tags).some((name) => name !== 'group');
+  return hasOtherTags ? [] : [...aggregate.groups.keys()].filter((group) => tags.group === undefined || tags.group === group);
 }
 
-function selectLevel(aggregate: Aggregate, field: 'owned' | 'active', tags: Tags): Selected | null {
+function selectLevel(aggregate: Aggregate, field: 'owned' | 'active', tags: Tags): SelectedValues | null {
   const groups = new Set(groupsOf(aggregate, tags));
   if (groups.size === 0) return null;
   const { points, stepS } = aggregate.timeline;
@@ -88,16 +88,16 @@ function selectLevel(aggregate: Aggregate, field: 'owned' | 'active', tags: Tags
   const whole = keys.filter((key) => [key - 1, key, key + 1].every((near) => levelAt(near, 'owned') > 0));
   const levels = whole.map((key) => levelAt(key, field));
   const now = liveLoad(aggregate, groups);
-  const told = highestOf(aggregate.peaks, field === 'owned' ? METRIC.planned : METRIC.active, tags.group ?? ALL_GROUPS);
+  const reported = peakLevelOf(aggregate.peaks, field === 'owned' ? METRIC.planned : METRIC.active, tags.group ?? ALL_GROUPS);
   return {
     kind: 'gauge',
     value: now[field],
     min: levels.reduce((least, level) => Math.min(least, level), levels[0] ?? 0),
-    max: keys.reduce((most, key) => Math.max(most, levelAt(key, field)), told),
+    max: keys.reduce((most, key) => Math.max(most, levelAt(key, field)), reported),
   };
 }
 
-function selectDerived(aggregate: Aggregate, metric: string, tags: Tags): Selected | null | undefined {
+function selectDerived(aggregate: Aggregate, metric: string, tags: Tags): SelectedValues | null | undefined {
   switch (metric) {
     case METRIC.active:
       return selectLevel(aggregate, 'active', tags);
@@ -123,12 +123,18 @@ function selectDerived(aggregate: Aggregate, metric: string, tags: Tags): Select
 }
 
 /** Merges all series of `metric` that have every one of `tags`. Returns null if there are no samples. */
-export function select(aggregate: Aggregate, metric: string, tags: Tags, recordedAs: readonly string[] = [metric]): Selected | null {
+export function selectMetric(
+  aggregate: Aggregate,
+  metric: string,
+  tags: Tags,
+  recordedAs: readonly string[] = [metric],
+): SelectedValues | null {
   const derived = selectDerived(aggregate, metric, tags);
   if (derived !== undefined) return derived;
-  const folds: SeriesFold[] = [];
-  for (const fold of aggregate.series.values()) if (recordedAs.includes(fold.metric) && matchesTags(fold.tags, tags)) folds.push(fold);
-  return selectFolds(aggregate, folds);
+  const allTotals: SeriesTotals[] = [];
+  for (const totals of aggregate.series.values())
+    if (recordedAs.includes(totals.metric) && matchesTags(totals.tags, tags)) allTotals.push(totals);
+  return mergeSeriesTotals(aggregate, allTotals);
 }
 
 /** Returns the current number of assigned and active endpoints on all nodes that reported recently, for the given groups or for all. */
@@ -145,7 +151,7 @@ export function liveLoad(aggregate: Aggregate, groups?: ReadonlySet<string>): { 
   return { owned, active };
 }
 
-export interface Recent {
+export interface RecentValues {
   readonly spanS: number;
   readonly histogram: Histogram;
   /** Sum of counters and number of trend and rate samples. */
@@ -157,7 +163,7 @@ export interface Recent {
  * Returns one metric of one group over the last `spanS` seconds. The newest two seconds are excluded because their
  * windows are still arriving.
  */
-export function recent(aggregate: Aggregate, metric: string, group: string, spanS: number): Recent {
+export function readRecent(aggregate: Aggregate, metric: string, group: string, spanS: number): RecentValues {
   const { timeline } = aggregate;
   const histogram = createHistogram();
   let count = 0;
@@ -183,7 +189,7 @@ export function recent(aggregate: Aggregate, metric: string, group: string, span
  * A range of windows that are missing from the report. `seconds` is its length, or an upper bound if the node was lost
  * and `to` is open; null if unknown.
  */
-export interface Gap {
+export interface WindowGap {
   readonly node: NodeId;
   readonly from: number;
   readonly to: number | null;
@@ -192,7 +198,7 @@ export interface Gap {
   readonly isPart?: true;
 }
 
-export interface GapFacts {
+export interface WindowGapFacts {
   /** The last window number of each node, from its `done` entry. */
   readonly windowLast: Readonly<Record<NodeId, number>>;
   readonly missing: readonly MissingWindows[];
@@ -206,7 +212,7 @@ export interface GapFacts {
  * stamped with the node's own clock, and no relevant data is lost before the load, so the count starts at T0 at the
  * earliest.
  */
-function openSeconds(aggregate: Aggregate, node: NodeId, { lostAtSwarmMs, t0SwarmMs }: GapFacts): number | null {
+function openSeconds(aggregate: Aggregate, node: NodeId, { lostAtSwarmMs, t0SwarmMs }: WindowGapFacts): number | null {
   const lostAtMs = lostAtSwarmMs.get(node);
   const lastMs = aggregate.nodes.get(node)?.newestStartMs;
   if (lostAtMs === undefined || lastMs === undefined) return null;
@@ -215,7 +221,7 @@ function openSeconds(aggregate: Aggregate, node: NodeId, { lostAtSwarmMs, t0Swar
 }
 
 /** Returns the incomplete windows of nodes that had load. */
-function partGapsOf({ tainted, nodes }: Aggregate): Gap[] {
+function partialWindowGaps({ tainted, nodes }: Aggregate): WindowGap[] {
   const lacking = tainted.filter(({ node, reasons }) => hasLostPart(reasons) && (nodes.get(node)?.started ?? 0) > 0);
   return lacking.map(({ node, number }) => ({ node, from: number, to: number, seconds: 1, isPart: true }));
 }
@@ -224,28 +230,28 @@ function partGapsOf({ tainted, nodes }: Aggregate): Gap[] {
  * Returns the gaps between the received windows, and those after the last one according to the `done` entries and
  * `missing`. The result is sorted by node and window number.
  */
-export function gapsOf(aggregate: Aggregate, facts: GapFacts): Gap[] {
+export function gapsOf(aggregate: Aggregate, facts: WindowGapFacts): WindowGap[] {
   const { windowLast, missing } = facts;
-  const gaps: Gap[] = [];
+  const gaps: WindowGap[] = [];
   const nodes = new Set([...aggregate.nodes.keys(), ...Object.keys(windowLast), ...missing.map(({ node }) => node)]);
   for (const node of [...nodes].sort()) {
     const numbers = aggregate.nodes.get(node)?.numbers ?? { intervals: [] };
-    const told = missing.filter((part) => part.node === node);
-    const upTo = Math.max(highestNumber(numbers), windowLast[node] ?? 0, ...told.map(({ to }) => to ?? 0));
+    const reported = missing.filter((part) => part.node === node);
+    const upTo = Math.max(highestNumber(numbers), windowLast[node] ?? 0, ...reported.map(({ to }) => to ?? 0));
     for (const { first, last } of holesUpTo(numbers, upTo)) gaps.push({ node, from: first, to: last, seconds: last - first + 1 });
-    if (told.some(({ to }) => to === null)) gaps.push({ node, from: upTo + 1, to: null, seconds: openSeconds(aggregate, node, facts) });
+    if (reported.some(({ to }) => to === null)) gaps.push({ node, from: upTo + 1, to: null, seconds: openSeconds(aggregate, node, facts) });
   }
-  gaps.push(...partGapsOf(aggregate));
+  gaps.push(...partialWindowGaps(aggregate));
   return gaps.sort((a, b) => (a.node === b.node ? a.from - b.from : a.node < b.node ? -1 : 1));
 }
 
 /** Returns the fraction of windows with load that are tainted. */
-export function taintedShare(aggregate: Aggregate): number {
+export function taintedRatio(aggregate: Aggregate): number {
   let all = 0;
   let tainted = 0;
-  for (const fold of aggregate.nodes.values()) {
-    all += fold.loadWindows;
-    tainted += fold.taintedLoadWindows;
+  for (const totals of aggregate.nodes.values()) {
+    all += totals.loadWindows;
+    tainted += totals.taintedLoadWindows;
   }
   return all === 0 ? 0 : tainted / all;
 }

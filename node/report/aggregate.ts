@@ -14,17 +14,17 @@ import { addToHostTracks, createHostTracks, type HostTracks, isHostSeries } from
 import { traceRegion, traceSession } from './impact/traces.ts';
 import { isMachineRow } from './machine-rows.ts';
 import { isMerged, isMergeMarker } from './merged-rows.ts';
-import { type Mishap, noteMishaps, STILL_MS_MIN } from './mishaps.ts';
-import { absorbPair, isPair, type PairSummary } from './pairs.ts';
+import { type GeneratorIncident, recordIncidents, STALL_MS_MIN } from './mishaps.ts';
+import { isPairSeries, type PairSummary, rankPairSeries } from './pairs.ts';
 import { ALL_GROUPS, addPeak, createPeaks, type Peaks } from './peaks.ts';
-import { addToPlaces, type PlaceRules, type Places } from './places.ts';
+import { addToLocations, type LocationAggregates, type LocationRules } from './places.ts';
 import { addRecent, type RecentRequests } from './recent-requests.ts';
-import { matchesTags, OVERFLOW_TAGS, rememberedKeys, seriesKey } from './series.ts';
+import { matchesTags, memoizeKeys, OVERFLOW_TAGS, seriesKey } from './series.ts';
 import { isSessionRow, SESSION_ROW } from './session-rows.ts';
 import type { ErrorCount, GeneratorHealth, GroupLoad, Series, Tags, Window } from './stats-types.ts';
-import { addCauseToTimeline, addLoadToTimeline, addToTimeline, createTimeline, TIMELINE_BOUNDS, type Timeline } from './timeline.ts';
+import { addCauseToTimeline, addLoadToTimeline, addToTimeline, createTimeline, TIMELINE_LIMITS, type Timeline } from './timeline.ts';
 
-export const AGGREGATE_BOUNDS = {
+export const AGGREGATE_LIMITS = {
   /** Maximum number of distinct series in a run. A trend takes 5 to 50 kB. */
   seriesMax: 20_000,
   /** Maximum number of metric names that get an {overflow:true} series beyond that limit. */
@@ -42,7 +42,7 @@ export interface AggregateInit {
    */
   readonly isWinner: (claimId: string, node: NodeId) => boolean;
   /** If omitted, the results are not broken down by location. */
-  readonly places?: PlaceRules;
+  readonly places?: LocationRules;
   /** A node whose windows contain host series counts as a scout regardless of this function. */
   readonly isScout?: (node: NodeId) => boolean;
   readonly pointsMax?: number;
@@ -55,7 +55,7 @@ export interface GaugeReading {
   readonly last: number;
 }
 
-export type SeriesFold = { readonly metric: string; readonly tags: Tags } & (
+export type SeriesTotals = { readonly metric: string; readonly tags: Tags } & (
   | { readonly kind: 'trend'; readonly histogram: Histogram }
   | { readonly kind: 'counter'; sum: number }
   | { readonly kind: 'rate'; pass: number; total: number }
@@ -63,7 +63,7 @@ export type SeriesFold = { readonly metric: string; readonly tags: Tags } & (
   | { readonly kind: 'gauge'; readonly byNode: Map<NodeId, GaugeReading>; min: number; max: number }
 );
 
-export interface GroupFold {
+export interface GroupTotals {
   started: number;
   finished: number;
   failed: number;
@@ -75,7 +75,7 @@ export interface LoadReading {
   readonly active: number;
 }
 
-export interface NodeFold {
+export interface NodeTotals {
   readonly numbers: NumberSet;
   isScout: boolean;
   windows: number;
@@ -105,17 +105,17 @@ export interface TaintedWindow {
 
 export interface Aggregate {
   readonly init: AggregateInit;
-  readonly nodes: Map<NodeId, NodeFold>;
-  readonly series: Map<string, SeriesFold>;
-  readonly groups: Map<string, GroupFold>;
+  readonly nodes: Map<NodeId, NodeTotals>;
+  readonly series: Map<string, SeriesTotals>;
+  readonly groups: Map<string, GroupTotals>;
   readonly errors: Map<string, ErrorCount>;
   readonly timeline: Timeline;
-  readonly places: Places;
+  readonly places: LocationAggregates;
   /**
    * The samples of thresholds that select nodes by label, keyed by selector. The value is null until those nodes record
    * a sample. A selector is absent until a node with its labels has had load.
    */
-  byLabels?: Map<string, SeriesFold | null>;
+  byLabels?: Map<string, SeriesTotals | null>;
   /** Null until a scout has reported. */
   hosts: HostTracks | null;
   readonly peaks: Peaks;
@@ -125,7 +125,7 @@ export interface Aggregate {
   readonly tainted: TaintedWindow[];
   readonly taintedReasons: Map<string, number>;
   taintedCount: number;
-  readonly mishaps: Mishap[];
+  readonly mishaps: GeneratorIncident[];
   /** Cached decisions on claims, keyed by `claimId node`. */
   readonly claimsJudged: Map<string, { readonly claimId: string; readonly node: NodeId; readonly isWinner: boolean }>;
   /** `merged` counts the discarded windows whose samples were already summed with those of other nodes. It is omitted while zero. */
@@ -143,7 +143,7 @@ export const createAggregate = (init: AggregateInit): Aggregate => ({
   series: new Map(),
   groups: new Map(),
   errors: new Map(),
-  timeline: createTimeline({ pointsMax: init.pointsMax ?? TIMELINE_BOUNDS.pointsMax }),
+  timeline: createTimeline({ pointsMax: init.pointsMax ?? TIMELINE_LIMITS.pointsMax }),
   places: new Map(),
   hosts: null,
   peaks: createPeaks(),
@@ -161,10 +161,10 @@ export const createAggregate = (init: AggregateInit): Aggregate => ({
   oldestStartMs: Number.POSITIVE_INFINITY,
 });
 
-function nodeOf(aggregate: Aggregate, node: NodeId): NodeFold {
+function nodeOf(aggregate: Aggregate, node: NodeId): NodeTotals {
   const found = aggregate.nodes.get(node);
   if (found !== undefined) return found;
-  const made: NodeFold = {
+  const created: NodeTotals = {
     numbers: createNumberSet(),
     isScout: false,
     windows: 0,
@@ -180,8 +180,8 @@ function nodeOf(aggregate: Aggregate, node: NodeId): NodeFold {
     worst: { cpuCores: 0, memoryMb: 0, loopDelayMs: 0, latenessMs: 0, socketDrops: 0 },
     cpuMillicoresSum: 0,
   };
-  aggregate.nodes.set(node, made);
-  return made;
+  aggregate.nodes.set(node, created);
+  return created;
 }
 
 /** Returns the key of a node's claim in facts.json. */
@@ -189,55 +189,56 @@ export const claimKey = (claimId: string, node: NodeId): string => `${claimId} $
 
 export function isWinner(aggregate: Aggregate, claimId: string, node: NodeId): boolean {
   const key = claimKey(claimId, node);
-  const judged = aggregate.claimsJudged.get(key);
-  if (judged !== undefined) return judged.isWinner;
+  const decision = aggregate.claimsJudged.get(key);
+  if (decision !== undefined) return decision.isWinner;
   const verdict = aggregate.init.isWinner(claimId, node);
   aggregate.claimsJudged.set(key, { claimId, node, isWinner: verdict });
   return verdict;
 }
 
 /** For each node and group, the most recent list of claims that all won. Most windows repeat the same list. */
-const wonClaims = new WeakMap<NodeFold, Map<string, readonly string[]>>();
+const wonClaims = new WeakMap<NodeTotals, Map<string, readonly string[]>>();
 
 /** Returns true if the node won every claim of this load. */
 export function hasWon(aggregate: Aggregate, node: NodeId, { group, claims }: GroupLoad): boolean {
-  const fold = aggregate.nodes.get(node);
-  const won = fold && wonClaims.get(fold);
+  const totals = aggregate.nodes.get(node);
+  const won = totals && wonClaims.get(totals);
   const known = won?.get(group);
   if (known?.length === claims.length && known.every((claimId, index) => claimId === claims[index])) return true;
   if (!claims.every((claimId) => isWinner(aggregate, claimId, node))) return false;
-  if (fold !== undefined && claims.length > 0) wonClaims.set(fold, (won ?? new Map()).set(group, claims));
+  if (totals !== undefined && claims.length > 0) wonClaims.set(totals, (won ?? new Map()).set(group, claims));
   return true;
 }
 
 /** Returns true if an earlier decision on a claim no longer holds. The caller must then rebuild the aggregate from the stored windows. */
 export function hasStaleClaims(aggregate: Aggregate, isWinnerNow: AggregateInit['isWinner']): boolean {
-  for (const judged of aggregate.claimsJudged.values()) if (isWinnerNow(judged.claimId, judged.node) !== judged.isWinner) return true;
+  for (const decision of aggregate.claimsJudged.values())
+    if (isWinnerNow(decision.claimId, decision.node) !== decision.isWinner) return true;
   return false;
 }
 
-const kindKey = rememberedKeys((kind: string, key) => `${kind}:${key}`);
+const kindKey = memoizeKeys((kind: string, key) => `${kind}:${key}`);
 /** Cached by the identity of the tags object, which decoded windows share. */
-const knownSeriesKey = rememberedKeys((tags: Tags, metric) => seriesKey(metric, tags));
+const knownSeriesKey = memoizeKeys((tags: Tags, metric) => seriesKey(metric, tags));
 
-function foldOf(aggregate: Aggregate, { metric, tags, data }: Series): SeriesFold {
-  const seriesMax = aggregate.init.seriesMax ?? AGGREGATE_BOUNDS.seriesMax;
+function totalsOf(aggregate: Aggregate, { metric, tags, data }: Series): SeriesTotals {
+  const seriesMax = aggregate.init.seriesMax ?? AGGREGATE_LIMITS.seriesMax;
   let kept = { metric, tags };
   let key = kindKey(data.kind, knownSeriesKey(tags, metric));
   if (!aggregate.series.has(key) && aggregate.series.size >= seriesMax) {
     // The tags are dropped first. If a program keeps creating new metric names, the name is dropped too.
-    kept = { metric: aggregate.series.size < seriesMax + AGGREGATE_BOUNDS.overflowSeriesMax ? metric : 'overflow', tags: OVERFLOW_TAGS };
+    kept = { metric: aggregate.series.size < seriesMax + AGGREGATE_LIMITS.overflowSeriesMax ? metric : 'overflow', tags: OVERFLOW_TAGS };
     key = kindKey(data.kind, seriesKey(kept.metric, kept.tags));
     aggregate.seriesOverflowed += 1;
   }
   const found = aggregate.series.get(key);
   if (found !== undefined) return found;
-  const made = createFold(kept.metric, kept.tags, data.kind);
-  aggregate.series.set(key, made);
-  return made;
+  const created = createTotals(kept.metric, kept.tags, data.kind);
+  aggregate.series.set(key, created);
+  return created;
 }
 
-function createFold(metric: string, tags: Tags, kind: Series['data']['kind']): SeriesFold {
+function createTotals(metric: string, tags: Tags, kind: Series['data']['kind']): SeriesTotals {
   switch (kind) {
     case 'trend':
       return { metric, tags, kind, histogram: createHistogram() };
@@ -250,39 +251,39 @@ function createFold(metric: string, tags: Tags, kind: Series['data']['kind']): S
   }
 }
 
-function absorbSeries(aggregate: Aggregate, node: NodeId, window: Window, series: Series): void {
+function addSeries(aggregate: Aggregate, node: NodeId, window: Window, series: Series): void {
   if (isMachineRow(series) || isMergeMarker(series)) return;
-  if (isPair(series)) return absorbPair(aggregate.worstPairs, series);
+  if (isPairSeries(series)) return rankPairSeries(aggregate.worstPairs, series);
   if (isSessionRow(series)) return traceSession(aggregate.timeline, window, series);
   if (isLoadLevel(series))
     return addPeak(aggregate.peaks, node, window.startMs, series.metric, series.tags.group ?? ALL_GROUPS, series.data.max);
-  addToFold(foldOf(aggregate, series), node, window, series);
+  addToTotals(totalsOf(aggregate, series), node, window, series);
   addToTimeline(aggregate.timeline, window.startMs, series.metric, series.tags.group ?? '', series.data);
   if (aggregate.requests !== null) addRecent(aggregate.requests, window.startMs, series);
 }
 
-function addToFold(fold: SeriesFold, node: NodeId, window: Window, { data }: Series): void {
-  if (fold.kind === 'trend' && data.kind === 'trend') mergeEncoded(fold.histogram, data.histogram, data);
-  else if (fold.kind === 'counter' && data.kind === 'counter') fold.sum += data.sum;
-  else if (fold.kind === 'rate' && data.kind === 'rate') {
-    fold.pass += data.pass;
-    fold.total += data.total;
-  } else if (fold.kind === 'gauge' && data.kind === 'gauge') {
-    fold.min = Math.min(fold.min, data.min);
-    fold.max = Math.max(fold.max, data.max);
-    const known = fold.byNode.get(node);
+function addToTotals(totals: SeriesTotals, node: NodeId, window: Window, { data }: Series): void {
+  if (totals.kind === 'trend' && data.kind === 'trend') mergeEncoded(totals.histogram, data.histogram, data);
+  else if (totals.kind === 'counter' && data.kind === 'counter') totals.sum += data.sum;
+  else if (totals.kind === 'rate' && data.kind === 'rate') {
+    totals.pass += data.pass;
+    totals.total += data.total;
+  } else if (totals.kind === 'gauge' && data.kind === 'gauge') {
+    totals.min = Math.min(totals.min, data.min);
+    totals.max = Math.max(totals.max, data.max);
+    const known = totals.byNode.get(node);
     if (known === undefined || known.windowNumber < window.number) {
-      fold.byNode.set(node, { windowNumber: window.number, startMs: window.startMs, last: data.last });
+      totals.byNode.set(node, { windowNumber: window.number, startMs: window.startMs, last: data.last });
     }
   }
 }
 
-function absorbError(aggregate: Aggregate, window: Window, error: ErrorCount): void {
+function addError(aggregate: Aggregate, window: Window, error: ErrorCount): void {
   addToTimeline(aggregate.timeline, window.startMs, METRIC.errors, error.group, { kind: 'counter', sum: error.count });
   addCauseToTimeline(aggregate.timeline, window.startMs, error);
   let key = `${error.side}\u001f${error.group}\u001f${error.cause}`;
   let cause = error.cause;
-  if (!aggregate.errors.has(key) && aggregate.errors.size >= AGGREGATE_BOUNDS.errorsMax) {
+  if (!aggregate.errors.has(key) && aggregate.errors.size >= AGGREGATE_LIMITS.errorsMax) {
     cause = 'other';
     key = `${error.side}\u001f${error.group}\u001fother`;
   }
@@ -293,9 +294,9 @@ function absorbError(aggregate: Aggregate, window: Window, error: ErrorCount): v
 
 /** A stalled node ran nothing during the stall, so its levels apply only to the rest of the window. */
 const workedMs = ({ durationMs, health }: Window): number =>
-  durationMs < STILL_MS_MIN ? durationMs : Math.max(0, durationMs - health.loopDelayMsMax);
+  durationMs < STALL_MS_MIN ? durationMs : Math.max(0, durationMs - health.loopDelayMsMax);
 
-function absorbLoad(aggregate: Aggregate, window: Window, load: GroupLoad): void {
+function addLoad(aggregate: Aggregate, window: Window, load: GroupLoad): void {
   const group = aggregate.groups.get(load.group) ?? { started: 0, finished: 0, failed: 0 };
   group.started += load.started;
   group.finished += load.finished;
@@ -304,28 +305,28 @@ function absorbLoad(aggregate: Aggregate, window: Window, load: GroupLoad): void
   addLoadToTimeline(aggregate.timeline, window.startMs, workedMs(window), load);
 }
 
-function absorbUsage(fold: NodeFold, health: GeneratorHealth): void {
-  const { worst } = fold;
+function addUsage(totals: NodeTotals, health: GeneratorHealth): void {
+  const { worst } = totals;
   worst.cpuCores = Math.max(worst.cpuCores, health.cpuCores);
   worst.memoryMb = Math.max(worst.memoryMb, health.memoryMb);
   worst.loopDelayMs = Math.max(worst.loopDelayMs, health.loopDelayMsMax);
   worst.latenessMs = Math.max(worst.latenessMs, health.latenessMsP99);
   worst.socketDrops += health.socketDrops;
-  fold.cpuMillicoresSum += Math.round(health.cpuCores * 1000);
+  totals.cpuMillicoresSum += Math.round(health.cpuCores * 1000);
 }
 
-function absorbHealth(aggregate: Aggregate, node: NodeId, fold: NodeFold, window: Window): void {
+function addHealth(aggregate: Aggregate, node: NodeId, totals: NodeTotals, window: Window): void {
   const { health } = window;
-  noteMishaps(aggregate.mishaps, node, window);
-  absorbUsage(fold, health);
+  recordIncidents(aggregate.mishaps, node, window);
+  addUsage(totals, health);
   const hasLoad = window.load.some((load) => load.active > 0 || load.started > 0);
-  if (hasLoad) fold.loadWindows += 1;
+  if (hasLoad) totals.loadWindows += 1;
   if (health.tainted.length === 0) return;
-  if (hasLoad) fold.taintedLoadWindows += 1;
-  fold.taintedWindows += 1;
+  if (hasLoad) totals.taintedLoadWindows += 1;
+  totals.taintedWindows += 1;
   aggregate.taintedCount += 1;
   for (const reason of health.tainted) aggregate.taintedReasons.set(reason, (aggregate.taintedReasons.get(reason) ?? 0) + 1);
-  if (aggregate.tainted.length < AGGREGATE_BOUNDS.taintedMax) {
+  if (aggregate.tainted.length < AGGREGATE_LIMITS.taintedMax) {
     aggregate.tainted.push({ node, number: window.number, startMs: window.startMs, reasons: health.tainted });
   }
 }
@@ -334,9 +335,9 @@ function absorbHealth(aggregate: Aggregate, node: NodeId, fold: NodeFold, window
  * The newest window is the one with the highest number, not the latest start. Until a node has contacted a coordinator,
  * its windows use its own clock, which can be days ahead.
  */
-function noteNewest(aggregate: Aggregate, fold: NodeFold, startMs: number): void {
-  const wasNewest = fold.newestStartMs === aggregate.newestStartMs;
-  fold.newestStartMs = startMs;
+function noteNewest(aggregate: Aggregate, totals: NodeTotals, startMs: number): void {
+  const wasNewest = totals.newestStartMs === aggregate.newestStartMs;
+  totals.newestStartMs = startMs;
   if (startMs >= aggregate.newestStartMs) aggregate.newestStartMs = startMs;
   else if (wasNewest)
     aggregate.newestStartMs = Math.max(
@@ -348,56 +349,56 @@ function noteNewest(aggregate: Aggregate, fold: NodeFold, startMs: number): void
  * A scout is affected by the faults on its host, so its windows indicate neither the health of the generator nor the
  * progress of the load.
  */
-function absorbScout(aggregate: Aggregate, node: NodeId, fold: NodeFold, window: Window, isNewest: boolean): void {
-  fold.isScout = true;
+function addScoutWindow(aggregate: Aggregate, node: NodeId, totals: NodeTotals, window: Window, isNewest: boolean): void {
+  totals.isScout = true;
   if (isNewest) {
-    fold.newestStartMs = window.startMs;
-    fold.health = { ...window.health, tainted: [] };
+    totals.newestStartMs = window.startMs;
+    totals.health = { ...window.health, tainted: [] };
   }
-  absorbUsage(fold, window.health);
-  for (const series of window.series) if (isHostSeries(series)) addToFold(foldOf(aggregate, series), node, window, series);
+  addUsage(totals, window.health);
+  for (const series of window.series) if (isHostSeries(series)) addToTotals(totalsOf(aggregate, series), node, window, series);
   aggregate.hosts ??= createHostTracks();
   addToHostTracks(aggregate.hosts, window);
 }
 
-function absorbRegion({ init, timeline }: Aggregate, node: NodeId, window: Window, counts: (group: string | undefined) => boolean): void {
+function addToRegion({ init, timeline }: Aggregate, node: NodeId, window: Window, counts: (group: string | undefined) => boolean): void {
   const region = init.places?.labelsOf(node).region;
   if (region === undefined) return;
   const series = window.series.filter(({ metric }) => metric === SESSION_ROW.dropped || init.places?.isKept(metric));
   traceRegion(timeline, region, { ...window, series }, counts);
 }
 
-function absorbByLabels(aggregate: Aggregate, node: NodeId, window: Window, counts: (group: string | undefined) => boolean): void {
+function addByLabels(aggregate: Aggregate, node: NodeId, window: Window, counts: (group: string | undefined) => boolean): void {
   const { places } = aggregate.init;
   if (places?.selectors === undefined) return;
   for (const { selectorText, nodeLabels, metrics, tags } of places.selectors()) {
     if (!matchesTags(places.labelsOf(node), nodeLabels)) continue;
-    let fold = aggregate.byLabels?.get(selectorText) ?? null;
+    let totals = aggregate.byLabels?.get(selectorText) ?? null;
     for (const series of window.series) {
       if (!metrics.includes(series.metric) || !counts(series.tags.group) || !matchesTags(series.tags, tags)) continue;
-      fold ??= createFold(series.metric, tags, series.data.kind);
-      addToFold(fold, node, window, series);
+      totals ??= createTotals(series.metric, tags, series.data.kind);
+      addToTotals(totals, node, window, series);
     }
-    if (fold === null && window.load.length === 0) continue;
+    if (totals === null && window.load.length === 0) continue;
     aggregate.byLabels ??= new Map();
-    aggregate.byLabels.set(selectorText, fold);
+    aggregate.byLabels.set(selectorText, totals);
   }
 }
 
 /** Adds one window. If its node and number were already added, it is only counted as a duplicate. */
-export function absorb(aggregate: Aggregate, node: NodeId, window: Window): 'absorbed' | 'duplicate' {
-  const fold = nodeOf(aggregate, node);
-  const isNewest = window.number > highestNumber(fold.numbers);
-  if (!addNumber(fold.numbers, window.number)) {
+export function addWindowToAggregate(aggregate: Aggregate, node: NodeId, window: Window): 'absorbed' | 'duplicate' {
+  const totals = nodeOf(aggregate, node);
+  const isNewest = window.number > highestNumber(totals.numbers);
+  if (!addNumber(totals.numbers, window.number)) {
     aggregate.duplicates += 1;
     return 'duplicate';
   }
-  fold.windows += 1;
+  totals.windows += 1;
   if (window.load.length === 0 && (aggregate.init.isScout?.(node) === true || window.series.some(isHostSeries))) {
-    absorbScout(aggregate, node, fold, window, isNewest);
+    addScoutWindow(aggregate, node, totals, window, isNewest);
     return 'absorbed';
   }
-  if (isNewest) noteNewest(aggregate, fold, window.startMs);
+  if (isNewest) noteNewest(aggregate, totals, window.startMs);
   aggregate.oldestStartMs = Math.min(aggregate.oldestStartMs, window.startMs);
 
   const losers = new Set<string>();
@@ -413,31 +414,31 @@ export function absorb(aggregate: Aggregate, node: NodeId, window: Window): 'abs
   for (const series of window.series) {
     // The level over all groups includes the load of losing claims.
     const isCounted = counts(series.tags.group) && (losers.size === 0 || series.tags.group !== undefined || !isLoadLevel(series));
-    if (isCounted) absorbSeries(aggregate, node, window, series);
+    if (isCounted) addSeries(aggregate, node, window, series);
   }
   for (const error of window.errors) {
     if (!counts(error.group)) continue;
-    absorbError(aggregate, window, error);
-    if (error.side === 'target') fold.errorsTarget += error.count;
+    addError(aggregate, window, error);
+    if (error.side === 'target') totals.errorsTarget += error.count;
   }
   const load = window.load.filter(({ group }) => counts(group));
   for (const part of load) {
-    absorbLoad(aggregate, window, part);
-    fold.started += part.started;
-    fold.failed += part.failed;
+    addLoad(aggregate, window, part);
+    totals.started += part.started;
+    totals.failed += part.failed;
   }
-  if (aggregate.init.places !== undefined) addToPlaces(aggregate.places, aggregate.init.places, node, window, load, counts);
-  absorbRegion(aggregate, node, window, counts);
-  absorbByLabels(aggregate, node, window, counts);
+  if (aggregate.init.places !== undefined) addToLocations(aggregate.places, aggregate.init.places, node, window, load, counts);
+  addToRegion(aggregate, node, window, counts);
+  addByLabels(aggregate, node, window, counts);
   if (isNewest) {
-    fold.health = window.health;
-    fold.load = new Map(load.map(({ group, owned, active }) => [group, { startMs: window.startMs, owned, active }]));
+    totals.health = window.health;
+    totals.load = new Map(load.map(({ group, owned, active }) => [group, { startMs: window.startMs, owned, active }]));
   }
-  absorbHealth(aggregate, node, fold, window);
+  addHealth(aggregate, node, totals, window);
   return 'absorbed';
 }
 
 export const hasWindow = (aggregate: Aggregate, node: NodeId, number: number): boolean => {
-  const fold = aggregate.nodes.get(node);
-  return fold !== undefined && hasNumber(fold.numbers, number);
+  const totals = aggregate.nodes.get(node);
+  return totals !== undefined && hasNumber(totals.numbers, number);
 };

@@ -2,26 +2,27 @@
 // that delay when sender and receiver are on different machines.
 
 import type { Aggregate } from './aggregate.ts';
-import { select } from './aggregate-read.ts';
+import { selectMetric } from './aggregate-read.ts';
 import { METRIC } from './builtin-metrics.ts';
-import { valuesOf } from './summary-metrics.ts';
+import { metricValuesOf } from './summary-metrics.ts';
 import { formatPercent, formatValue } from './units.ts';
 
-export const AUDIENCE = 'ws_audience';
+export const AUDIENCE_METRIC = 'ws_audience';
 const SILENCE = 'ws_silence';
 const DELIVERY = 'ws_delivery';
 
-export function audienceRemarks(aggregate: Aggregate, group: string): string[] {
-  const heard = select(aggregate, AUDIENCE, { group });
-  const late = valuesOf(select(aggregate, DELIVERY, { group }), 0);
-  const silence = valuesOf(select(aggregate, SILENCE, { group }), 0);
+export function audienceNotes(aggregate: Aggregate, group: string): string[] {
+  const received = selectMetric(aggregate, AUDIENCE_METRIC, { group });
+  const delay = metricValuesOf(selectMetric(aggregate, DELIVERY, { group }), 0);
+  const silence = metricValuesOf(selectMetric(aggregate, SILENCE, { group }), 0);
   if (silence?.kind !== 'trend' || silence.count === 0) return [];
-  if (heard?.kind !== 'rate' || heard.total === 0 || late?.kind !== 'trend') return [`no received message matched \`delivery\` (${group})`];
-  const error = valuesOf(select(aggregate, METRIC.swarmTimeError, {}), 0);
+  if (received?.kind !== 'rate' || received.total === 0 || delay?.kind !== 'trend')
+    return [`no received message matched \`delivery\` (${group})`];
+  const error = metricValuesOf(selectMetric(aggregate, METRIC.swarmTimeError, {}), 0);
   const ms = (value: number): string => formatValue(value, 'ms');
   const exact = error?.kind === 'trend' ? `; times between nodes are accurate to ${ms(error.max)}` : '';
-  const counts = `${heard.pass.toLocaleString('en')} of ${heard.total.toLocaleString('en')}`;
+  const counts = `${received.pass.toLocaleString('en')} of ${received.total.toLocaleString('en')}`;
   return [
-    `messages reached ${formatPercent(heard.pass / heard.total)} of the audience (${counts}), median delay ${ms(late.p50)}, maximum ${ms(late.max)}; the longest silence was ${ms(silence.max)}${exact} (${group})`,
+    `messages reached ${formatPercent(received.pass / received.total)} of the audience (${counts}), median delay ${ms(delay.p50)}, maximum ${ms(delay.max)}; the longest silence was ${ms(silence.max)}${exact} (${group})`,
   ];
 }

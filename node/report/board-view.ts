@@ -4,16 +4,16 @@
 
 import type { NodeId } from '../core/messages.ts';
 import type { Aggregate } from './aggregate.ts';
-import { LEVEL_STALE_MS, liveLoad, type Recent, recent, select } from './aggregate-read.ts';
+import { LEVEL_STALE_MS, liveLoad, type RecentValues, readRecent, selectMetric } from './aggregate-read.ts';
 import { METRIC } from './builtin-metrics.ts';
 import { valueAtPercentile } from './histogram.ts';
 import { recentQuality } from './recent-quality.ts';
-import { followRequests, recentRequests } from './recent-requests.ts';
+import { recentRequests, trackRecentRequests } from './recent-requests.ts';
 import { requestRules } from './request-tally.ts';
-import { type Spending, withEnd } from './spending.ts';
+import { type Spending, withProjectedCost } from './spending.ts';
 import type { TypeMetrics } from './stats-types.ts';
-import { type BoardGroup, type BoardTrouble, type BoardView, RECENT_S, type ThresholdResult } from './summary-types.ts';
-import { firstFew, formatCount, plural } from './units.ts';
+import { type DashboardAlert, type DashboardGroup, type DashboardView, RECENT_S, type ThresholdResult } from './summary-types.ts';
+import { formatCount, plural, truncatedList } from './units.ts';
 
 const CAUSES_SHOWN = 4;
 const NODES_SHOWN = 4;
@@ -22,10 +22,10 @@ const ERRORS_S = 2;
 /** The newest seconds are excluded because their windows are still arriving. */
 const ARRIVING_S = 2;
 
-export interface BoardFacts {
+export interface DashboardFacts {
   readonly scenario: string;
   readonly targets?: readonly string[];
-  readonly phase: BoardView['phase'];
+  readonly phase: DashboardView['phase'];
   readonly elapsedMs: number;
   /** Null until it is known. */
   readonly t0SwarmMs: number | null;
@@ -35,7 +35,7 @@ export interface BoardFacts {
   readonly nodesExpected: number;
   readonly coordinator: string | null;
   readonly term: number;
-  readonly voters?: BoardView['voters'];
+  readonly voters?: DashboardView['voters'];
   readonly groups: readonly {
     readonly group: string;
     readonly type: string;
@@ -45,7 +45,7 @@ export interface BoardFacts {
      * The lowest planned number in the last two seconds. The nodes' windows differ in age, which must not look like a
      * shortfall on a ramp.
      */
-    readonly plannedLately: number;
+    readonly plannedRecentMin: number;
     readonly peak: number;
   }[];
   readonly types: readonly TypeMetrics[];
@@ -77,12 +77,12 @@ function loadBeganS({ nodes }: Aggregate, t0SwarmMs: number): number {
  * first one declared, which puts a total before its phases. Request latencies take precedence, because fast connections
  * do not imply fast responses.
  */
-function mainLatency(aggregate: Aggregate, types: readonly TypeMetrics[], type: string, group: string): Recent | null {
+function mainLatency(aggregate: Aggregate, types: readonly TypeMetrics[], type: string, group: string): RecentValues | null {
   const latencies = (types.find((one) => one.type === type)?.metrics ?? []).filter(({ kind, unit }) => kind === 'trend' && unit === 'ms');
   const ofRequests = latencies.filter(({ requests }) => requests !== undefined);
-  let main: Recent | null = null;
+  let main: RecentValues | null = null;
   for (const { name } of ofRequests.length > 0 ? ofRequests : latencies) {
-    const samples = recent(aggregate, name, group, RECENT_S);
+    const samples = readRecent(aggregate, name, group, RECENT_S);
     if (samples.histogram.count > (main?.histogram.count ?? 0)) main = samples;
   }
   return main;
@@ -91,13 +91,17 @@ function mainLatency(aggregate: Aggregate, types: readonly TypeMetrics[], type: 
 /** Returns the number of recent requests, including those without a response, which a latency metric does not count. */
 function requestsSent(aggregate: Aggregate, types: readonly TypeMetrics[], type: string, group: string): number {
   const counters = (types.find((one) => one.type === type)?.metrics ?? []).flatMap(({ requests }) => requests?.count ?? []);
-  return Math.max(0, ...counters.map((name) => recent(aggregate, name, group, RECENT_S).count));
+  return Math.max(0, ...counters.map((name) => readRecent(aggregate, name, group, RECENT_S).count));
 }
 
-function boardGroup(aggregate: Aggregate, facts: BoardFacts, { group, type, planned, peak }: BoardFacts['groups'][number]): BoardGroup {
+function dashboardGroup(
+  aggregate: Aggregate,
+  facts: DashboardFacts,
+  { group, type, planned, peak }: DashboardFacts['groups'][number],
+): DashboardGroup {
   const samples = mainLatency(aggregate, facts.types, type, group);
   const sent = Math.max(samples?.histogram.count ?? 0, requestsSent(aggregate, facts.types, type, group));
-  const errors = recent(aggregate, METRIC.errors, group, ERRORS_S);
+  const errors = readRecent(aggregate, METRIC.errors, group, ERRORS_S);
   const { newest, stepS } = aggregate.timeline;
   const endS = (newest - Math.ceil(ARRIVING_S / stepS) + 1) * stepS;
   // In the first seconds, part of the span lies before T0, so the rate is divided by the time since T0.
@@ -114,7 +118,7 @@ function boardGroup(aggregate: Aggregate, facts: BoardFacts, { group, type, plan
   };
 }
 
-function errorTrouble(aggregate: Aggregate, side: 'target' | 'generator'): BoardTrouble[] {
+function errorProblems(aggregate: Aggregate, side: 'target' | 'generator'): DashboardAlert[] {
   const byCause = new Map<string, number>();
   for (const error of aggregate.errors.values())
     if (error.side === side) byCause.set(error.cause, (byCause.get(error.cause) ?? 0) + error.count);
@@ -122,71 +126,75 @@ function errorTrouble(aggregate: Aggregate, side: 'target' | 'generator'): Board
   const sorted = [...byCause].sort(([leftCause, left], [rightCause, right]) => right - left || (leftCause < rightCause ? -1 : 1));
   const total = sorted.reduce((sum, [, count]) => sum + count, 0);
   const causes = sorted.map(([cause, count]) => `${cause} (${formatCount(count)})`);
-  const shown = firstFew(causes, CAUSES_SHOWN, (rest) => `, ${plural(rest, 'more cause')}`);
+  const shown = truncatedList(causes, CAUSES_SHOWN, (rest) => `, ${plural(rest, 'more cause')}`);
   const what = side === 'target' ? 'error' : 'load generator error';
   return [{ level: 'error', text: `${plural(total, what)}: ${shown}` }];
 }
 
 /** Returns the alarms that endpoint types declare on their own metrics. */
-function alarmTroubles(aggregate: Aggregate, { groups, types }: BoardFacts): BoardTrouble[] {
+function alarmProblems(aggregate: Aggregate, { groups, types }: DashboardFacts): DashboardAlert[] {
   return groups.flatMap(({ group, type }) => {
     const watched = types.find((one) => one.type === type)?.metrics ?? [];
-    return watched.flatMap(({ name, alarm }): BoardTrouble[] => {
-      const found = alarm === undefined ? null : select(aggregate, name, { group });
+    return watched.flatMap(({ name, alarm }): DashboardAlert[] => {
+      const found = alarm === undefined ? null : selectMetric(aggregate, name, { group });
       return found?.kind === 'gauge' && found.value > 0 ? [{ level: 'error', text: `${group}: ${formatCount(found.value)} ${alarm}` }] : [];
     });
   });
 }
 
-function taintTrouble(aggregate: Aggregate, names: ReadonlyMap<NodeId, string>): BoardTrouble[] {
+function taintProblems(aggregate: Aggregate, names: ReadonlyMap<NodeId, string>): DashboardAlert[] {
   const tainted: string[] = [];
-  for (const [node, fold] of aggregate.nodes) {
-    const isNow = fold.newestStartMs >= aggregate.newestStartMs - LEVEL_STALE_MS && (fold.health?.tainted.length ?? 0) > 0;
-    if (isNow) tainted.push(`${names.get(node) ?? node} (${fold.health!.tainted.join(', ')})`);
+  for (const [node, totals] of aggregate.nodes) {
+    const isNow = totals.newestStartMs >= aggregate.newestStartMs - LEVEL_STALE_MS && (totals.health?.tainted.length ?? 0) > 0;
+    if (isNow) tainted.push(`${names.get(node) ?? node} (${totals.health!.tainted.join(', ')})`);
   }
   if (tainted.length === 0) return [];
-  const shown = firstFew(tainted.sort(), NODES_SHOWN, (rest) => `, ${rest} more`);
+  const shown = truncatedList(tainted.sort(), NODES_SHOWN, (rest) => `, ${rest} more`);
   const where = tainted.length > NODES_SHOWN ? ` on ${plural(tainted.length, 'node')}` : '';
   return [{ level: 'warning', text: `load generator overloaded${where}, results tainted: ${shown}` }];
 }
 
 /** Thresholds are meaningless before the first request is sent. */
-const isUnderLoad = ({ phase }: BoardFacts): boolean => phase === 'running' || phase === 'draining';
+const isUnderLoad = ({ phase }: DashboardFacts): boolean => phase === 'running' || phase === 'draining';
 
-function troublesOf(aggregate: Aggregate, facts: BoardFacts): BoardTrouble[] {
-  const troubles: BoardTrouble[] = [];
+function problemsOf(aggregate: Aggregate, facts: DashboardFacts): DashboardAlert[] {
+  const problems: DashboardAlert[] = [];
   // The names may be cut off at the edge of the terminal, so a long list begins with its length.
   const lost = facts.nodesLost.length > NODES_SHOWN * 2 ? plural(facts.nodesLost.length, 'node') : 'nodes';
   if (facts.nodesLost.length > 0)
-    troubles.push({ level: 'error', text: `${lost} lost: ${firstFew(facts.nodesLost, NODES_SHOWN * 2, (rest) => `, ${rest} more`)}` });
-  troubles.push(...alarmTroubles(aggregate, facts));
-  const planned = facts.groups.reduce((sum, group) => sum + group.plannedLately, 0);
+    problems.push({ level: 'error', text: `${lost} lost: ${truncatedList(facts.nodesLost, NODES_SHOWN * 2, (rest) => `, ${rest} more`)}` });
+  problems.push(...alarmProblems(aggregate, facts));
+  const planned = facts.groups.reduce((sum, group) => sum + group.plannedRecentMin, 0);
   const { owned } = liveLoad(aggregate);
   // The tolerance is 2 % or two endpoints, because each node samples a ramp at a slightly different time.
   if (facts.phase === 'running' && facts.elapsedMs > LEVEL_STALE_MS && planned - owned > Math.max(2, planned * 0.02)) {
-    troubles.push({
+    problems.push({
       level: 'warning',
       text: `${formatCount(planned - owned)} of ${formatCount(planned)} planned endpoints are not running on any node`,
     });
   }
-  troubles.push(...errorTrouble(aggregate, 'target'), ...errorTrouble(aggregate, 'generator'), ...taintTrouble(aggregate, facts.nodeNames));
+  problems.push(
+    ...errorProblems(aggregate, 'target'),
+    ...errorProblems(aggregate, 'generator'),
+    ...taintProblems(aggregate, facts.nodeNames),
+  );
   for (const { selector, expression, state } of facts.thresholds) {
     if (isUnderLoad(facts) && state === 'fail')
-      troubles.push({ kind: 'threshold', level: 'warning', text: `threshold not met: ${selector} ${expression}` });
+      problems.push({ kind: 'threshold', level: 'warning', text: `threshold not met: ${selector} ${expression}` });
   }
   if (aggregate.discarded.windows > 0) {
-    troubles.push({
+    problems.push({
       level: 'warning',
       text: `${plural(aggregate.discarded.windows, 'window')} not counted: another node owned the same shard`,
     });
   }
-  return troubles;
+  return problems;
 }
 
 /** The aggregate starts tracking recent requests with the first view for which the run's endpoint types are known. */
-function requestsOf(aggregate: Aggregate, { types, t0SwarmMs }: BoardFacts): ReturnType<typeof recentRequests> {
+function requestsOf(aggregate: Aggregate, { types, t0SwarmMs }: DashboardFacts): ReturnType<typeof recentRequests> {
   if (types.length === 0) return null;
-  aggregate.requests ??= followRequests(requestRules(types), aggregate.newestStartMs);
+  aggregate.requests ??= trackRecentRequests(requestRules(types), aggregate.newestStartMs);
   if (!Number.isFinite(aggregate.newestStartMs)) return null;
   const lastSecond = Math.floor(aggregate.newestStartMs / 1000) - ARRIVING_S;
   return recentRequests(aggregate.requests, {
@@ -196,7 +204,7 @@ function requestsOf(aggregate: Aggregate, { types, t0SwarmMs }: BoardFacts): Ret
   });
 }
 
-export function boardView(aggregate: Aggregate, facts: BoardFacts, spending: Spending | null = null): BoardView {
+export function dashboardView(aggregate: Aggregate, facts: DashboardFacts, spending: Spending | null = null): DashboardView {
   const { scenario, phase, elapsedMs, totalMs, endpointsPeak, nodesLive, nodesExpected, coordinator, term, note } = facts;
   const quality = recentQuality(aggregate, facts.types, facts.groups);
   return {
@@ -214,10 +222,10 @@ export function boardView(aggregate: Aggregate, facts: BoardFacts, spending: Spe
     coordinator,
     term,
     ...(facts.voters !== undefined && facts.voters.length > 1 ? { voters: facts.voters } : {}),
-    groups: facts.groups.map((group) => boardGroup(aggregate, facts, group)),
-    troubles: troublesOf(aggregate, facts),
+    groups: facts.groups.map((group) => dashboardGroup(aggregate, facts, group)),
+    troubles: problemsOf(aggregate, facts),
     note,
-    spending: spending === null || facts.leftMs === null ? spending : withEnd(spending, facts.leftMs),
+    spending: spending === null || facts.leftMs === null ? spending : withProjectedCost(spending, facts.leftMs),
     ...requestsOf(aggregate, facts),
     ...(quality.length === 0 ? {} : { quality }),
     ...(isUnderLoad(facts) && facts.thresholds.length > 0 ? { thresholds: facts.thresholds } : {}),

@@ -21,7 +21,7 @@ export const createBreaches = (): Breaches => new Map();
  * Returns the event that a new coordinator records once, to end the breaches of its predecessor that are now met.
  * Current breaches are recorded by `noteBreaches`.
  */
-export function noteFound(results: readonly ThresholdResult[]): Note[] {
+export function noteMetAfterTakeover(results: readonly ThresholdResult[]): Note[] {
   const met = results.filter(({ state }) => state === 'pass').map(({ selector, expression }) => `${selector} ${expression}`);
   if (met.length === 0) return [];
   const text = `thresholds met after the change of coordinator: ${met.join(', ')}`;
@@ -39,16 +39,16 @@ export function noteBreaches(breaches: Breaches, results: readonly ThresholdResu
     const { selector, expression, state } = result;
     if (state === 'no-samples') continue;
     const key = `${selector} ${expression}`;
-    const broken = breaches.get(key);
+    const breached = breaches.get(key);
     if (state === 'fail') {
-      if (broken === undefined) {
+      if (breached === undefined) {
         const text = `threshold not met: ${measuredOf(result)}`;
         notes.push({ kind: 'threshold', level: 'warning', text, spans: [{ kind: 'threshold', key, is: 'begin' }] });
       }
       breaches.set(key, { metSinceMs: null });
-    } else if (broken !== undefined) {
-      broken.metSinceMs ??= nowMs;
-      const agoMs = Math.round(nowMs - broken.metSinceMs);
+    } else if (breached !== undefined) {
+      breached.metSinceMs ??= nowMs;
+      const agoMs = Math.round(nowMs - breached.metSinceMs);
       if (agoMs < MET_MS) continue;
       breaches.delete(key);
       const text = `threshold met again: ${measuredOf(result)}`;
@@ -59,16 +59,16 @@ export function noteBreaches(breaches: Breaches, results: readonly ThresholdResu
 }
 
 /** Returns events that end the open breaches of thresholds that are met at the end of the run. */
-export function noteEnd(notes: readonly Pick<Note, 'spans'>[], results: readonly ThresholdResult[]): Note[] {
-  const broken = new Set<string>();
+export function noteMetAtEnd(notes: readonly Pick<Note, 'spans'>[], results: readonly ThresholdResult[]): Note[] {
+  const breached = new Set<string>();
   for (const { kind, key, is } of notes.flatMap(({ spans = [] }) => spans)) {
     if (kind !== 'threshold') continue;
-    if (is === 'end') broken.delete(key);
-    else broken.add(key);
+    if (is === 'end') breached.delete(key);
+    else breached.add(key);
   }
   return results.flatMap((result): Note[] => {
     const key = `${result.selector} ${result.expression}`;
-    if (result.state !== 'pass' || !broken.has(key)) return [];
+    if (result.state !== 'pass' || !breached.has(key)) return [];
     const text = `threshold met at the end: ${measuredOf(result)}`;
     return [{ kind: 'threshold', level: 'info', text, spans: [{ kind: 'threshold', key, is: 'end' }] }];
   });

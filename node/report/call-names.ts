@@ -4,7 +4,7 @@
 import type { MetricDeclaration } from './stats-types.ts';
 
 /** Maps `sip_mos` to `call_mos` and `h323_call_setup` to `call_setup`. Returns null for the metrics of other types. */
-export function callNameOf(metric: string): string | null {
+export function callAliasOf(metric: string): string | null {
   const rest = /^(?:sip|h323)_(.+)$/.exec(metric)?.[1];
   if (rest === undefined) return null;
   return rest.startsWith('call') ? rest : `call_${rest}`;
@@ -13,7 +13,7 @@ export function callNameOf(metric: string): string | null {
 /** Returns the metrics that a threshold on `name` covers. A metric that has exactly this name takes precedence over the alias. */
 export function metricsNamed(name: string, declared: readonly MetricDeclaration[]): MetricDeclaration[] {
   const own = declared.find((each) => each.name === name);
-  return own === undefined ? declared.filter((each) => callNameOf(each.name) === name) : [own];
+  return own === undefined ? declared.filter((each) => callAliasOf(each.name) === name) : [own];
 }
 
 /** Returns the names under which the samples for `name` are recorded, even if no endpoint type declares it. */

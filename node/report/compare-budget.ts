@@ -13,7 +13,7 @@ export interface Budget extends MetricSelector {
   readonly expressionText: string;
   readonly aggregation: Aggregation;
   /** True for an upper limit, false for a lower limit. */
-  readonly isMost: boolean;
+  readonly isUpperLimit: boolean;
   /** The allowed change. It is added to the first run's value, after being multiplied by that value if it is relative. */
   readonly change: number;
   readonly isPercent: boolean;
@@ -35,10 +35,10 @@ function budgetOf(selectorText: string, expressionText: string): Result<Budget> 
   const { aggregation, operator, limit, unit } = expression.value;
   if (operator === '==' || operator === '!=')
     return problem(`'${expressionText}': a budget must be an upper or a lower limit`, `write ${EXAMPLE}`);
-  const isMost = operator.startsWith('<');
-  if (!isMost && limit > 0)
+  const isUpperLimit = operator.startsWith('<');
+  if (!isUpperLimit && limit > 0)
     return problem(`'${expressionText}' would require an increase over the first run`, "write '>-10%' to allow a decrease of at most 10 %");
-  return ok({ ...selector.value, selectorText, expressionText, aggregation, isMost, change: limit, isPercent: unit === 'percent' });
+  return ok({ ...selector.value, selectorText, expressionText, aggregation, isUpperLimit, change: limit, isPercent: unit === 'percent' });
 }
 
 /** Parses `metric{tag:value}: aggregation<+change`. */

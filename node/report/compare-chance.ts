@@ -7,26 +7,30 @@ import { type Histogram, valueAtPercentile } from './histogram.ts';
 import type { MetricValues } from './summary-types.ts';
 
 /** An estimate with its margin of error on each side. */
-export interface Figure {
+export interface StatisticEstimate {
   readonly value: number;
   readonly below: number;
   readonly above: number;
 }
 
 /** The known percentiles in ascending order, with their values. */
-export type Points = readonly (readonly [percentile: number, value: number])[];
+export type PercentilePoints = readonly (readonly [percentile: number, value: number])[];
 
 /** The margin in standard errors. One estimate in 160 exceeds it on a given side. */
-export const ERRORS = 2.5;
+export const STANDARD_ERRORS = 2.5;
 
 const FEW = 10;
 
-export const exactly = (value: number): Figure => ({ value, below: 0, above: 0 });
+export const exactEstimate = (value: number): StatisticEstimate => ({ value, below: 0, above: 0 });
 
-const around = (value: number, error: number): Figure => ({ value, below: error * ERRORS, above: error * ERRORS });
+const around = (value: number, error: number): StatisticEstimate => ({
+  value,
+  below: error * STANDARD_ERRORS,
+  above: error * STANDARD_ERRORS,
+});
 
 /** Interpolates linearly between the known percentiles. */
-function valueAt(points: Points, percentile: number): number {
+function valueAt(points: PercentilePoints, percentile: number): number {
   const next = points.findIndex(([known]) => known >= percentile);
   const [toRank, to] = points[next < 0 ? points.length - 1 : next]!;
   const [fromRank, from] = points[Math.max(0, next - 1)]!;
@@ -34,8 +38,8 @@ function valueAt(points: Points, percentile: number): number {
 }
 
 /** `percentile` must be one of the points. */
-export function percentileFigure(points: Points, count: number, percentile: number): Figure {
-  const ranks = ERRORS * Math.sqrt((percentile * (100 - percentile)) / Math.max(1, count));
+export function percentileEstimate(points: PercentilePoints, count: number, percentile: number): StatisticEstimate {
+  const ranks = STANDARD_ERRORS * Math.sqrt((percentile * (100 - percentile)) / Math.max(1, count));
   const value = valueAt(points, percentile);
   const below = value - valueAt(points, percentile - ranks);
   // The maximum of a small sample underestimates the tail, so the slope toward it is extrapolated.
@@ -43,12 +47,12 @@ export function percentileFigure(points: Points, count: number, percentile: numb
   const above = Math.max(below, (valueAt(points, percentile + ranks) - value) * beyond);
   // The spread of a small sample is itself uncertain, as in Student's t. The factor is calibrated in
   // compare-budget.test.ts.
-  const unsure = 1 + FEW / Math.max(1, count);
-  return { value, below: below * unsure, above: above * unsure };
+  const smallSampleFactor = 1 + FEW / Math.max(1, count);
+  return { value, below: below * smallSampleFactor, above: above * smallSampleFactor };
 }
 
 /** Estimates a mean, with the variance derived from the percentiles. */
-export function meanFigure(points: Points, count: number, mean: number): Figure {
+export function meanEstimate(points: PercentilePoints, count: number, mean: number): StatisticEstimate {
   let squares = 0;
   for (const [index, [toRank, to]] of points.entries()) {
     const [fromRank, from] = points[index - 1] ?? [0, to];
@@ -58,18 +62,18 @@ export function meanFigure(points: Points, count: number, mean: number): Figure 
 }
 
 /** Estimates a count of independent events (Poisson). */
-export const countFigure = (count: number, perS = 1): Figure => around(count * perS, Math.sqrt(count) * perS);
+export const countEstimate = (count: number, perS = 1): StatisticEstimate => around(count * perS, Math.sqrt(count) * perS);
 
 /** Estimates a proportion with the Wilson score interval, which is not empty for zero events in a few trials. */
-export function shareFigure(part: number, whole: number): Figure {
-  const share = part / whole;
-  const squared = ERRORS ** 2 / whole;
-  const middle = (share + squared / 2) / (1 + squared);
-  const half = Math.sqrt(squared * (share * (1 - share) + squared / 4)) / (1 + squared);
-  return { value: share, below: share - Math.max(0, middle - half), above: Math.min(1, middle + half) - share };
+export function proportionEstimate(part: number, whole: number): StatisticEstimate {
+  const proportion = part / whole;
+  const squared = STANDARD_ERRORS ** 2 / whole;
+  const middle = (proportion + squared / 2) / (1 + squared);
+  const half = Math.sqrt(squared * (proportion * (1 - proportion) + squared / 4)) / (1 + squared);
+  return { value: proportion, below: proportion - Math.max(0, middle - half), above: Math.min(1, middle + half) - proportion };
 }
 
-export const pointsOf = ({ min, p50, p90, p95, p99, max, low }: Extract<MetricValues, { kind: 'trend' }>): Points => [
+export const percentilePointsOf = ({ min, p50, p90, p95, p99, max, low }: Extract<MetricValues, { kind: 'trend' }>): PercentilePoints => [
   [0, min],
   ...(low === undefined ? [] : ([1, 5, 10] as const).map((rank) => [rank, low[`p${rank}`]] as const)),
   [50, p50],
@@ -82,5 +86,5 @@ export const pointsOf = ({ min, p50, p90, p95, p99, max, low }: Extract<MetricVa
 const RANKS = [0, 1, 3, 5, 7, 10, 25, 45, 50, 55, 75, 88, 90, 92, 94, 95, 96, 98, 98.7, 99, 99.3, 99.7, 99.9, 100];
 
 /** Returns percentiles that are dense around the commonly used ones, plus those in `asked`. */
-export const histogramPoints = (histogram: Histogram, ...asked: readonly number[]): Points =>
-  [...RANKS, ...asked].sort((left, right) => left - right).map((rank) => [rank, valueAtPercentile(histogram, rank)]);
+export const histogramPoints = (histogram: Histogram, ...requested: readonly number[]): PercentilePoints =>
+  [...RANKS, ...requested].sort((left, right) => left - right).map((rank) => [rank, valueAtPercentile(histogram, rank)]);

@@ -6,32 +6,32 @@
 import { fail, ok, type Result } from '../base/errors.ts';
 import { suggestion } from '../base/suggest.ts';
 import type { Aggregate } from './aggregate.ts';
-import { select } from './aggregate-read.ts';
+import { selectMetric } from './aggregate-read.ts';
 import { BUILTIN_METRICS, DERIVED_METRICS, METRIC } from './builtin-metrics.ts';
 import { metricsNamed, recordedNames } from './call-names.ts';
 import type { Budget } from './compare-budget.ts';
 import {
-  countFigure,
-  exactly,
-  type Figure,
+  countEstimate,
+  exactEstimate,
   histogramPoints,
-  meanFigure,
-  type Points,
-  percentileFigure,
-  pointsOf,
-  shareFigure,
+  meanEstimate,
+  type PercentilePoints,
+  percentileEstimate,
+  percentilePointsOf,
+  proportionEstimate,
+  type StatisticEstimate,
 } from './compare-chance.ts';
-import { figureKey, requestSubject } from './compare-profile.ts';
+import { requestSubject, statisticKey } from './compare-profile.ts';
 import { FAULT_METRICS } from './fault-metrics.ts';
 import { HOST_METRICS } from './host-metrics.ts';
 import { requestRules } from './request-tally.ts';
 import { matchesTags, seriesLabel } from './series.ts';
 import type { MetricDeclaration, TypeMetrics } from './stats-types.ts';
-import { HIDDEN, valuesOf } from './summary-metrics.ts';
+import { metricValuesOf, UNCATEGORIZED_METRICS } from './summary-metrics.ts';
 import type { MetricValues, RequestSummary, Summary } from './summary-types.ts';
 import { type Aggregation, checkExpression, type MetricSelector } from './threshold-syntax.ts';
 
-const REQUEST_POINTS = ({ p50, p95, p99, max }: RequestSummary): Points | null =>
+const REQUEST_POINTS = ({ p50, p95, p99, max }: RequestSummary): PercentilePoints | null =>
   p50 === null || p95 === null || p99 === null || max === null
     ? null
     : [
@@ -42,13 +42,13 @@ const REQUEST_POINTS = ({ p50, p95, p99, max }: RequestSummary): Points | null =
         [100, max],
       ];
 
-export function failures({ failed, count, judged = count }: RequestSummary): Figure | null {
-  return judged === 0 ? null : shareFigure(Math.min(failed, judged), judged);
+export function failureRateEstimate({ failed, count, judged = count }: RequestSummary): StatisticEstimate | null {
+  return judged === 0 ? null : proportionEstimate(Math.min(failed, judged), judged);
 }
 
-export const answers = (row: RequestSummary, percentile: number): Figure | null => {
+export const latencyEstimate = (row: RequestSummary, percentile: number): StatisticEstimate | null => {
   const points = REQUEST_POINTS(row);
-  return points === null ? null : percentileFigure(points, row.count, percentile);
+  return points === null ? null : percentileEstimate(points, row.count, percentile);
 };
 
 /** The summary's data for a selector: the values of a metric, or the row of one request. */
@@ -56,7 +56,7 @@ type Found =
   | { readonly values: MetricValues; readonly subject: string }
   | { readonly row: RequestSummary; readonly part: 'latency' | 'count' | 'share' };
 
-const LIVES = new Map<string, 'started' | 'finished' | 'failed'>([
+const SESSION_COUNTERS = new Map<string, 'started' | 'finished' | 'failed'>([
   [METRIC.started, 'started'],
   [METRIC.finished, 'finished'],
   [METRIC.failed, 'failed'],
@@ -66,8 +66,8 @@ const LIVES = new Map<string, 'started' | 'finished' | 'failed'>([
 function tableCount({ load, errors }: Summary, { metric, tags }: MetricSelector): number | null | undefined {
   const group = tags.group === undefined ? load.total : load.groups.find((each) => each.group === tags.group);
   if (group === undefined) return null;
-  const lives = LIVES.get(metric);
-  if (lives !== undefined) return group[lives];
+  const field = SESSION_COUNTERS.get(metric);
+  if (field !== undefined) return group[field];
   // A summary lists only a limited number of causes, and a baseline lists none.
   if (metric !== METRIC.errors || Object.keys(tags).some((tag) => tag !== 'side')) return undefined;
   const ofSide = (side: string, count: number): number => (matchesTags({ side }, tags) ? count : 0);
@@ -76,9 +76,9 @@ function tableCount({ load, errors }: Summary, { metric, tags }: MetricSelector)
 
 function foundIn(summary: Summary, { metric, tags }: MetricSelector, types: readonly TypeMetrics[]): Found | null | undefined {
   const subject = seriesLabel(metric, tags);
-  if (HIDDEN.includes(metric)) {
+  if (UNCATEGORIZED_METRICS.includes(metric)) {
     const sum = tableCount(summary, { metric, tags });
-    return typeof sum === 'number' ? { values: valuesOf({ kind: 'counter', sum }, summary.run.durationMs)!, subject } : sum;
+    return typeof sum === 'number' ? { values: metricValuesOf({ kind: 'counter', sum }, summary.run.durationMs)!, subject } : sum;
   }
   const names = Object.keys(tags);
   for (const { category, metrics } of summary.categories) {
@@ -117,44 +117,44 @@ function requestIn({ requests }: Summary, { metric, tags }: MetricSelector, type
   return named.length === 0 && requests?.leftOut === 0 ? null : undefined;
 }
 
-function figureOf(found: Found, aggregation: Aggregation, seconds: number): Figure | null | undefined {
+function estimateOf(found: Found, aggregation: Aggregation, seconds: number): StatisticEstimate | null | undefined {
   const percentile = aggregation.name === 'med' ? 50 : aggregation.name === 'p' ? aggregation.percentile : null;
   if ('row' in found) {
     const { row, part } = found;
-    if (part === 'share') return aggregation.name === 'rate' ? failures(row) : undefined;
+    if (part === 'share') return aggregation.name === 'rate' ? failureRateEstimate(row) : undefined;
     if (part === 'count') return countOf(row.count, aggregation, seconds);
-    return percentile === 50 || percentile === 95 || percentile === 99 ? answers(row, percentile) : undefined;
+    return percentile === 50 || percentile === 95 || percentile === 99 ? latencyEstimate(row, percentile) : undefined;
   }
   const { values } = found;
   switch (values.kind) {
     case 'trend': {
-      const points = pointsOf(values);
+      const points = percentilePointsOf(values);
       if (percentile !== null)
-        return points.some(([known]) => known === percentile) ? percentileFigure(points, values.count, percentile) : undefined;
-      if (aggregation.name === 'avg') return meanFigure(points, values.count, values.avg);
-      return aggregation.name === 'count' ? countFigure(values.count) : undefined;
+        return points.some(([known]) => known === percentile) ? percentileEstimate(points, values.count, percentile) : undefined;
+      if (aggregation.name === 'avg') return meanEstimate(points, values.count, values.avg);
+      return aggregation.name === 'count' ? countEstimate(values.count) : undefined;
     }
     case 'counter':
       return countOf(values.sum, aggregation, seconds);
     case 'rate':
-      return values.total === 0 ? null : shareFigure(values.pass, values.total);
+      return values.total === 0 ? null : proportionEstimate(values.pass, values.total);
     case 'gauge':
       return aggregation.name === 'value' || aggregation.name === 'min' || aggregation.name === 'max'
-        ? exactly(values[aggregation.name])
+        ? exactEstimate(values[aggregation.name])
         : undefined;
   }
 }
 
-const countOf = (sum: number, { name }: Aggregation, seconds: number): Figure | undefined =>
-  name === 'count' ? countFigure(sum) : name === 'rate' ? countFigure(sum, 1 / Math.max(seconds, 0.001)) : undefined;
+const countOf = (sum: number, { name }: Aggregation, seconds: number): StatisticEstimate | undefined =>
+  name === 'count' ? countEstimate(sum) : name === 'rate' ? countEstimate(sum, 1 / Math.max(seconds, 0.001)) : undefined;
 
 /** Returns the key in a profile, or null for one group's part of a request. */
 function keyOf(found: Found | null, aggregation: Aggregation, isShare: boolean): string | null {
   if (found === null || ('row' in found && found.row.group !== null)) return null;
   const subject = 'row' in found ? requestSubject(found.row) : found.subject;
-  if (aggregation.name === 'p') return figureKey(subject, `p${aggregation.percentile}`);
-  if (aggregation.name === 'rate') return figureKey(subject, isShare ? 'share' : 'per s');
-  return figureKey(subject, aggregation.name === 'med' ? 'p50' : aggregation.name);
+  if (aggregation.name === 'p') return statisticKey(subject, `p${aggregation.percentile}`);
+  if (aggregation.name === 'rate') return statisticKey(subject, isShare ? 'share' : 'per s');
+  return statisticKey(subject, aggregation.name === 'med' ? 'p50' : aggregation.name);
 }
 
 function fromWindows(
@@ -162,48 +162,48 @@ function fromWindows(
   { metric, tags, aggregation }: Budget,
   names: readonly string[],
   seconds: number,
-): Figure | null | undefined {
-  const selected = select(aggregate, metric, tags, names);
-  const values = valuesOf(selected, seconds * 1000);
+): StatisticEstimate | null | undefined {
+  const selected = selectMetric(aggregate, metric, tags, names);
+  const values = metricValuesOf(selected, seconds * 1000);
   // Secrets are masked in the budget (secrets.ts), but not in the windows.
   if (values === null) return Object.values(tags).some((value) => value.includes('...')) ? undefined : null;
-  if (selected?.kind !== 'trend' || aggregation.name !== 'p') return figureOf({ values, subject: metric }, aggregation, seconds);
-  return percentileFigure(histogramPoints(selected.histogram, aggregation.percentile), selected.histogram.count, aggregation.percentile);
+  if (selected?.kind !== 'trend' || aggregation.name !== 'p') return estimateOf({ values, subject: metric }, aggregation, seconds);
+  return percentileEstimate(histogramPoints(selected.histogram, aggregation.percentile), selected.histogram.count, aggregation.percentile);
 }
 
-const refused = (message: string, hint: string): Result<never> => fail({ code: 'QUILT_BUDGET', message, hint });
+const budgetProblem = (message: string, hint: string): Result<never> => fail({ code: 'QUILT_BUDGET', message, hint });
 
 function declarationOf({ metric, tags, aggregation }: Budget, declared: readonly MetricDeclaration[]): Result<MetricDeclaration> {
   const [known] = metricsNamed(metric, declared);
   if (known === undefined)
     return [...FAULT_METRICS, ...HOST_METRICS].some(({ name }) => name === metric)
-      ? refused(`${metric}: fault and host metrics cannot have a budget`, 'use a threshold in the scenario instead')
-      : refused(`neither run has a metric '${metric}'`, suggestion(metric, [...new Set(declared.map(({ name }) => name))]));
+      ? budgetProblem(`${metric}: fault and host metrics cannot have a budget`, 'use a threshold in the scenario instead')
+      : budgetProblem(`neither run has a metric '${metric}'`, suggestion(metric, [...new Set(declared.map(({ name }) => name))]));
   const problem = checkExpression({ ...known, name: metric }, { aggregation, operator: '<', limit: 0 });
   if (problem !== null) return fail(problem);
   if (known.kind === 'trend' && (aggregation.name === 'min' || aggregation.name === 'max'))
-    return refused(
+    return budgetProblem(
       `the ${aggregation.name} of ${metric} is a single sample, so a change cannot be distinguished from noise`,
       'use a percentile',
     );
   const itsTags = ['group', ...(known.tags ?? [])];
-  const alien = Object.keys(tags).find((tag) => DERIVED_METRICS.has(metric) && !itsTags.includes(tag));
-  return alien === undefined ? ok(known) : refused(`${metric} has no tag '${alien}'`, suggestion(alien, itsTags));
+  const unknownTag = Object.keys(tags).find((tag) => DERIVED_METRICS.has(metric) && !itsTags.includes(tag));
+  return unknownTag === undefined ? ok(known) : budgetProblem(`${metric} has no tag '${unknownTag}'`, suggestion(unknownTag, itsTags));
 }
 
-interface BudgetFigures extends Pick<MetricDeclaration, 'kind' | 'unit'> {
-  readonly before: Figure | null;
-  readonly after: Figure | null;
+interface BudgetEstimates extends Pick<MetricDeclaration, 'kind' | 'unit'> {
+  readonly before: StatisticEstimate | null;
+  readonly after: StatisticEstimate | null;
   /** The key of the statistic in the profiles of both runs. */
   readonly key: string | null;
 }
 
-export function budgetFigures(
+export function budgetEstimates(
   budget: Budget,
   runs: readonly { readonly summary: Summary; readonly aggregate: Aggregate | undefined }[],
   types: readonly TypeMetrics[],
-): Result<BudgetFigures> {
-  const { metric, tags, aggregation, selectorText, expressionText, isMost } = budget;
+): Result<BudgetEstimates> {
+  const { metric, tags, aggregation, selectorText, expressionText, isUpperLimit } = budget;
   const recorded = runs
     .flatMap(({ summary }) => summary.categories.flatMap(({ metrics }) => metrics))
     .map(({ metric: name, kind, unit, help }) => ({ name, kind, unit, help }));
@@ -217,19 +217,20 @@ export function budgetFigures(
     // The summaries of two metrics, such as sip_mos and h323_mos, cannot be merged.
     const all = names.map((name) => foundIn(summary, { metric: name, tags }, types)).filter((each) => each !== null);
     const found = all.length === 0 ? null : all.length === 1 ? all[0] : undefined;
-    const held = found && figureOf(found, aggregation, seconds);
+    const held = found && estimateOf(found, aggregation, seconds);
     const figure = held === undefined && aggregate !== undefined ? fromWindows(aggregate, budget, names, seconds) : held;
     // A counter that a group could have incremented but did not is zero. This does not apply to the first run under a
     // lower limit, because such a budget would always pass.
     const used = types.filter(({ type }) =>
       summary.load.groups.some((each) => each.type === type && each.group === (tags.group ?? each.group)),
     );
-    const isZero = kind === 'counter' && used.length > 0 && metricsNamed(metric, declaredBy(used)).length > 0 && (isMost || index > 0);
-    return { figure: figure === null && isZero ? exactly(0) : figure, key: keyOf(found ?? null, aggregation, kind === 'rate') };
+    const isZero =
+      kind === 'counter' && used.length > 0 && metricsNamed(metric, declaredBy(used)).length > 0 && (isUpperLimit || index > 0);
+    return { figure: figure === null && isZero ? exactEstimate(0) : figure, key: keyOf(found ?? null, aggregation, kind === 'rate') };
   });
   const [before, after] = read;
   if (before?.figure === undefined || after?.figure === undefined)
-    return refused(
+    return budgetProblem(
       `the ${before?.figure === undefined ? 'first' : 'second'} run's summary has no ${expressionText.replace(/\s*[<>].*/, '')} of ${selectorText}`,
       'compare run folders, which include the windows; a summary or baseline has only p(50), p(95), p(99), counts and rates of one metric, group or request',
     );

@@ -6,10 +6,10 @@
 import { type ExitName, fail, ok, type Problem, type Result } from '../base/errors.ts';
 import type { Aggregate } from './aggregate.ts';
 import type { Budget } from './compare-budget.ts';
-import { exactly, type Figure } from './compare-chance.ts';
-import { answers, budgetFigures, failures } from './compare-figures.ts';
-import type { Interval } from './compare-interval.ts';
-import { figureKey, requestSubject } from './compare-profile.ts';
+import { exactEstimate, type StatisticEstimate } from './compare-chance.ts';
+import { budgetEstimates, failureRateEstimate, latencyEstimate } from './compare-figures.ts';
+import type { ConfidenceInterval } from './compare-interval.ts';
+import { requestSubject, statisticKey } from './compare-profile.ts';
 import type { MetricUnit, TypeMetrics } from './stats-types.ts';
 import type { RequestSummary, Summary } from './summary-types.ts';
 import { formatCount, formatPercent } from './units.ts';
@@ -27,7 +27,7 @@ export interface BudgetResult {
   /** `chance` means that the limit is exceeded, but not significantly: a repeated run could be within it. */
   readonly state: 'pass' | 'fail' | 'chance' | 'no-samples';
   /** The confidence interval of the change, if windows were available. */
-  readonly interval?: Interval;
+  readonly interval?: ConfidenceInterval;
 }
 
 export interface BudgetVerdict {
@@ -49,15 +49,15 @@ export interface BudgetsInit {
   /** The metrics of all endpoint types. */
   readonly types: readonly TypeMetrics[];
   /** Returns the interval from the windows for a `statisticKey`, or null if there is none. */
-  readonly intervals?: (key: string) => Interval | null;
+  readonly intervals?: (key: string) => ConfidenceInterval | null;
   /** The aggregates of the first and the second run, if their windows are available. */
   readonly aggregates?: readonly (Aggregate | undefined)[];
 }
 
 /** Smaller latency differences are attributed to the machine, however large they are relative to a fast response. */
-export const FREE_MS = 1;
+export const IGNORED_MS = 1;
 /** Smaller changes of a failure rate are ignored, however large they are relative to a rate near zero. */
-export const FREE_SHARE = 0.001;
+export const IGNORED_RATE = 0.001;
 
 /** Verdict reasons that do not invalidate the measurement. */
 const MEASURED: ReadonlySet<string> = new Set(['threshold-failed', 'teardown-failed']);
@@ -68,30 +68,36 @@ interface Obstacle {
 }
 
 /** Returns why a run is not a complete measurement, or null if it is one. */
-export function flawOf({ verdict }: Summary): string | null {
+export function incompletenessOf({ verdict }: Summary): string | null {
   const decisive = verdict.reasons.find(({ level }) => level !== 'note');
   return decisive === undefined || MEASURED.has(decisive.code) ? null : decisive.message;
 }
 
 function obstacleOf(summary: Summary, which: 'first' | 'second'): Obstacle[] {
-  const flaw = flawOf(summary);
-  if (flaw === null) return [];
+  const reason = incompletenessOf(summary);
+  if (reason === null) return [];
   // A failure that the target caused in the second run is a regression. Anything else is a missing measurement.
   const isTargets = which === 'second' && summary.verdict.exit === 'thresholdFailed';
-  return [{ text: `the ${which} run is not a complete measurement: ${flaw}`, exit: isTargets ? 'thresholdFailed' : 'generatorOverloaded' }];
+  return [
+    { text: `the ${which} run is not a complete measurement: ${reason}`, exit: isTargets ? 'thresholdFailed' : 'generatorOverloaded' },
+  ];
 }
 
-interface Compared {
+interface BudgetRule {
   readonly what: string;
   readonly budget: string;
   readonly unit: MetricUnit;
   readonly isMost: boolean;
   readonly limitOf: (first: number) => number;
-  readonly interval: Interval | null;
+  readonly interval: ConfidenceInterval | null;
 }
 
-function judge({ what, budget, unit, isMost, limitOf, interval }: Compared, first: Figure | null, second: Figure | null): BudgetResult {
-  const told = {
+function evaluate(
+  { what, budget, unit, isMost, limitOf, interval }: BudgetRule,
+  first: StatisticEstimate | null,
+  second: StatisticEstimate | null,
+): BudgetResult {
+  const base = {
     what,
     budget,
     unit,
@@ -99,18 +105,18 @@ function judge({ what, budget, unit, isMost, limitOf, interval }: Compared, firs
     second: second?.value ?? null,
     ...(interval === null ? {} : { interval }),
   };
-  if (first === null || second === null) return { ...told, limit: first === null ? null : limitOf(first.value), state: 'no-samples' };
+  if (first === null || second === null) return { ...base, limit: first === null ? null : limitOf(first.value), state: 'no-samples' };
   const limit = limitOf(first.value);
   const over = isMost ? second.value - limit : limit - second.value;
-  if (over <= 0) return { ...told, limit, state: 'pass' };
+  if (over <= 0) return { ...base, limit, state: 'pass' };
   if (interval !== null) {
     const isSure = isMost ? first.value + interval.low > limit : first.value + interval.high < limit;
-    return { ...told, limit, state: isSure ? 'fail' : 'chance' };
+    return { ...base, limit, state: isSure ? 'fail' : 'chance' };
   }
   // The errors of the two runs are independent, so they add in quadrature.
   const ofFirst = isMost ? limitOf(first.value + first.above) - limit : limit - limitOf(first.value - first.below);
   const ofSecond = isMost ? second.below : second.above;
-  return { ...told, limit, state: over > Math.hypot(ofFirst, ofSecond) ? 'fail' : 'chance' };
+  return { ...base, limit, state: over > Math.hypot(ofFirst, ofSecond) ? 'fail' : 'chance' };
 }
 
 /** A request with at least this count does not disappear by accident, even if endpoints choose their requests at random. */
@@ -121,47 +127,50 @@ const GONE_MIN = 10;
  * request that the same scenario no longer makes is also a regression, because an earlier step must have failed or
  * ended early.
  */
-function judgeRequests({ pairs, first: before, second: after, intervals }: BudgetsInit, worseMax: number): BudgetResult[] {
+function evaluateRequests({ pairs, first: before, second: after, intervals }: BudgetsInit, worseMax: number): BudgetResult[] {
   const budget = `<+${Number((worseMax * 100).toPrecision(6))}%`;
   const isSameScenario = before.run.planHash === after.run.planHash;
-  const compared = ({ name, type }: RequestSummary, what: 'failed' | 'p(95)', unit: MetricUnit, free: number): Compared => ({
+  const compared = ({ name, type }: RequestSummary, what: 'failed' | 'p(95)', unit: MetricUnit, ignored: number): BudgetRule => ({
     what: `${name} ${what}`,
     budget,
     unit,
     isMost: true,
-    limitOf: (value) => value + Math.max(value * worseMax, free),
-    interval: intervals?.(figureKey(requestSubject({ name, type }), what === 'failed' ? 'share' : 'p95')) ?? null,
+    limitOf: (value) => value + Math.max(value * worseMax, ignored),
+    interval: intervals?.(statisticKey(requestSubject({ name, type }), what === 'failed' ? 'share' : 'p95')) ?? null,
   });
-  const failing = (row: RequestSummary): Compared => compared(row, 'failed', 'percent', FREE_SHARE);
+  const failing = (row: RequestSummary): BudgetRule => compared(row, 'failed', 'percent', IGNORED_RATE);
   return pairs.flatMap(([first, second]) => {
     if (second === undefined) {
       const isMissed = isSameScenario && first !== undefined && first.count >= GONE_MIN;
-      return isMissed ? [judge(failing(first), failures(first), null)] : [];
+      return isMissed ? [evaluate(failing(first), failureRateEstimate(first), null)] : [];
     }
     if (first === undefined) {
-      const result = judge(failing(second), exactly(0), failures(second) ?? exactly(0));
+      const result = evaluate(failing(second), exactEstimate(0), failureRateEstimate(second) ?? exactEstimate(0));
       return result.state === 'pass' ? [] : [result];
     }
-    const judgeBoth = (rule: Compared, figureOf: (row: RequestSummary) => Figure | null): BudgetResult[] => {
-      const figures = [figureOf(first), figureOf(second)] as const;
-      return figures.includes(null) ? [] : [judge(rule, ...figures)];
+    const evaluateBoth = (rule: BudgetRule, estimateOf: (row: RequestSummary) => StatisticEstimate | null): BudgetResult[] => {
+      const estimates = [estimateOf(first), estimateOf(second)] as const;
+      return estimates.includes(null) ? [] : [evaluate(rule, ...estimates)];
     };
-    return [...judgeBoth(compared(first, 'p(95)', 'ms', FREE_MS), (row) => answers(row, 95)), ...judgeBoth(failing(first), failures)];
+    return [
+      ...evaluateBoth(compared(first, 'p(95)', 'ms', IGNORED_MS), (row) => latencyEstimate(row, 95)),
+      ...evaluateBoth(failing(first), failureRateEstimate),
+    ];
   });
 }
 
-function judgeBudget(budget: Budget, { first, second, types, intervals, aggregates = [] }: BudgetsInit): Result<BudgetResult> {
-  const { selectorText, expressionText, isMost, change, isPercent } = budget;
+function evaluateBudget(budget: Budget, { first, second, types, intervals, aggregates = [] }: BudgetsInit): Result<BudgetResult> {
+  const { selectorText, expressionText, isUpperLimit, change, isPercent } = budget;
   const runs = [first, second].map((summary, index) => ({ summary, aggregate: aggregates[index] }));
-  const read = budgetFigures(budget, runs, types);
+  const read = budgetEstimates(budget, runs, types);
   if (!read.ok) return read;
   const { kind, unit, key, before, after } = read.value;
   const interval = key === null ? null : (intervals?.(key) ?? null);
   const isOfFirst = isPercent && kind !== 'rate';
   const limitOf = (value: number): number => (isOfFirst ? value * (1 + change) : value + change);
   return ok(
-    judge(
-      { what: selectorText, budget: expressionText, unit: kind === 'rate' ? 'percent' : unit, isMost, limitOf, interval },
+    evaluate(
+      { what: selectorText, budget: expressionText, unit: kind === 'rate' ? 'percent' : unit, isMost: isUpperLimit, limitOf, interval },
       before,
       after,
     ),
@@ -195,11 +204,11 @@ const ORDER: readonly BudgetResult['state'][] = ['fail', 'no-samples', 'chance',
 const excess = ({ second, limit }: BudgetResult): number => Math.abs(((second ?? 0) - (limit ?? 0)) / Math.max(Math.abs(limit ?? 0), 1e-9));
 
 /** Returns problems for budgets that these runs have no data for. */
-export function judgeBudgets(init: BudgetsInit): Result<BudgetVerdict> {
-  const judged = init.budgets.map((budget) => judgeBudget(budget, init));
-  const problems: readonly Problem[] = judged.flatMap((each) => (each.ok ? [] : each.problems));
+export function evaluateBudgets(init: BudgetsInit): Result<BudgetVerdict> {
+  const evaluated = init.budgets.map((budget) => evaluateBudget(budget, init));
+  const problems: readonly Problem[] = evaluated.flatMap((each) => (each.ok ? [] : each.problems));
   if (problems.length > 0) return fail(...problems);
-  const ofRequests = init.worseMax === null ? [] : judgeRequests(init, init.worseMax);
+  const ofRequests = init.worseMax === null ? [] : evaluateRequests(init, init.worseMax);
   const hasCommon = init.pairs.some(([first, second]) => first !== undefined && second !== undefined);
   const withoutTable = (['first', 'second'] as const).find((which) => init[which].requests === undefined);
   if (init.worseMax !== null && withoutTable !== undefined && init.pairs.length > 0)
@@ -214,7 +223,7 @@ export function judgeBudgets(init: BudgetsInit): Result<BudgetVerdict> {
       message: 'these runs have no request name in common, so there is nothing to compare',
       hint: "name a metric to compare: --budget 'ep_join_duration: p(95)<+10%'",
     });
-  const results = [...judged.flatMap((each) => (each.ok ? [each.value] : [])), ...ofRequests].sort(
+  const results = [...evaluated.flatMap((each) => (each.ok ? [each.value] : [])), ...ofRequests].sort(
     (left, right) => ORDER.indexOf(left.state) - ORDER.indexOf(right.state) || (left.state === 'fail' ? excess(right) - excess(left) : 0),
   );
   const obstacles = [...obstacleOf(init.second, 'second'), ...obstacleOf(init.first, 'first')];

@@ -4,20 +4,28 @@
 // 1989); for means and rates it is computed directly. The statistic of a gauge is its sum over nodes, averaged over the
 // time of the load.
 
-import { countFigure, exactly, type Figure, histogramPoints, meanFigure, percentileFigure, shareFigure } from './compare-chance.ts';
-import type { BlockFigure } from './compare-interval.ts';
-import { createHistogram, forEachCount, type Histogram, merge, UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
+import {
+  countEstimate,
+  exactEstimate,
+  histogramPoints,
+  meanEstimate,
+  percentileEstimate,
+  proportionEstimate,
+  type StatisticEstimate,
+} from './compare-chance.ts';
+import type { BlockEstimate } from './compare-interval.ts';
+import { createHistogram, forEachCount, type Histogram, mergeHistograms, UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
 import { sum } from './numbers.ts';
-import { addSums, createTally, type RequestTally, requestCount, requestName, requestRules } from './request-tally.ts';
+import { addSums, createRequestTally, type RequestTally, requestCount, requestName, requestRules } from './request-tally.ts';
 import { seriesLabel } from './series.ts';
 import type { Series, SeriesData, TypeMetrics, Window } from './stats-types.ts';
 import type { RequestSummary, Summary } from './summary-types.ts';
-import { addToTimeline, addTrendCell, createTimeline, type Point, rollupKey, type Timeline } from './timeline.ts';
+import { addToTimeline, addTrendCell, createTimeline, rollupKey, type Timeline, type TimelinePoint } from './timeline.ts';
 
 /** This number is part of the baseline format. */
-export const BLOCKS = 24;
+export const PROFILE_BLOCKS = 24;
 /** Allows at least five points per block. Series beyond `rollupsMax` are compared by their counts. */
-const BOUNDS = { pointsMax: 10 * BLOCKS, rollupsMax: 1000 };
+const LIMITS = { pointsMax: 10 * PROFILE_BLOCKS, rollupsMax: 1000 };
 /** Tags for which a summary has separate rows. */
 const LINE_TAGS = ['group', 'check', 'media'];
 const PARTS = ['latency', 'count', 'failed', 'passed'] as const;
@@ -26,23 +34,23 @@ const PART_OF_KIND = { trend: 'latency', counter: 'count', rate: 'failed', gauge
 const MOMENT_POINTS = 2;
 
 /** The profile key of the generator's lateness: the p99 of a window, averaged over the run. It is stored in baselines. */
-export const LATENESS = 'generator lateness';
+export const LATENESS_KEY = 'generator lateness';
 /** The statistic of a subject whose latency samples all come from one moment. Its value is the sample count. It is stored in baselines. */
-export const AT_ONCE = 'at once';
+export const SINGLE_MOMENT = 'at once';
 
 /** Keyed by `statisticKey`. */
-export type Profile = Readonly<Record<string, BlockFigure>>;
+export type RunProfile = Readonly<Record<string, BlockEstimate>>;
 
 /** `subject` is a request, or a metric as `seriesLabel` formats it. `statistic` is, for example, `p95`, `avg`, `per s` or `share`. */
-export const figureKey = (subject: string, statistic: string): string => `${subject} ${statistic}`;
+export const statisticKey = (subject: string, statistic: string): string => `${subject} ${statistic}`;
 export const requestSubject = ({ type, name }: Pick<RequestSummary, 'type' | 'name'>): string => `${type}:${name}`;
 
-type Blocks = readonly (readonly Pick<Point, 'cells'>[])[];
-type Named = readonly [statistic: string, figure: BlockFigure];
+type Blocks = readonly (readonly Pick<TimelinePoint, 'cells'>[])[];
+type Named = readonly [statistic: string, figure: BlockEstimate];
 
 const short = (value: number): number => Number(value.toPrecision(4));
 
-function ratioFigure(figure: Figure, parts: readonly number[], wholes: readonly number[]): BlockFigure {
+function ratioEstimate(figure: StatisticEstimate, parts: readonly number[], wholes: readonly number[]): BlockEstimate {
   const whole = sum(wholes);
   const mean = sum(parts) / whole;
   return {
@@ -72,33 +80,33 @@ function percentilesWithout(all: ReadonlyMap<number, number>, count: number, wit
   return found;
 }
 
-function trendFigures(tallies: readonly RequestTally[], percentiles: readonly number[]): Named[] {
+function trendEstimates(tallies: readonly RequestTally[], percentiles: readonly number[]): Named[] {
   const blocks = tallies.map(({ latency }) => latency);
   // An event that happens at only one moment, such as all endpoints joining, has no course over time.
   if (blocks.filter(({ count }) => count > 0).length < 2) return [];
   const whole = createHistogram();
-  for (const block of blocks) merge(whole, block);
+  for (const block of blocks) mergeHistograms(whole, block);
   const points = histogramPoints(whole);
   const all = countsOf(whole);
   const [full, ...others] = [createHistogram(), ...blocks].map((block) => percentilesWithout(all, whole.count, block, percentiles));
   const sums = blocks.map(({ sumUnits }) => sumUnits / UNITS_PER_VALUE);
   const counts = blocks.map(({ count }) => count);
-  const figures = percentiles.map((percentile, index): Named => {
+  const estimates = percentiles.map((percentile, index): Named => {
     const pulls = others.map((values, block) => short((full![index]! - values[index]!) * (1 - counts[block]! / whole.count)));
     const curve = blocks.map((block) => (block.count === 0 ? null : short(valueAtPercentile(block, percentile))));
-    return [`p${percentile}`, { ...percentileFigure(points, whole.count, percentile), pulls, curve }];
+    return [`p${percentile}`, { ...percentileEstimate(points, whole.count, percentile), pulls, curve }];
   });
-  return [...figures, ['avg', ratioFigure(meanFigure(points, whole.count, sum(sums) / whole.count), sums, counts)]];
+  return [...estimates, ['avg', ratioEstimate(meanEstimate(points, whole.count, sum(sums) / whole.count), sums, counts)]];
 }
 
-function shareFigures(tallies: readonly RequestTally[], wholes: readonly number[]): Named[] {
+function proportionEstimates(tallies: readonly RequestTally[], wholes: readonly number[]): Named[] {
   const parts = tallies.map(({ failed }) => failed);
   const whole = sum(wholes);
-  return whole === 0 ? [] : [['share', ratioFigure(shareFigure(Math.min(sum(parts), whole), whole), parts, wholes)]];
+  return whole === 0 ? [] : [['share', ratioEstimate(proportionEstimate(Math.min(sum(parts), whole), whole), parts, wholes)]];
 }
 
 function tallyOf(points: Blocks[number], subject: string): RequestTally {
-  const tally = createTally();
+  const tally = createRequestTally();
   for (const part of PARTS) {
     for (const { cells } of points) {
       const cell = cells.get(rollupKey(subject, part));
@@ -116,37 +124,37 @@ function tallyOf(points: Blocks[number], subject: string): RequestTally {
 function loadedBlocks({ points, stepS }: Timeline, t0SwarmMs: number, durationMs: number): Blocks {
   const first = Math.ceil(t0SwarmMs / 1000 / stepS) + 1;
   const count = Math.floor((t0SwarmMs + durationMs) / 1000 / stepS) - 1 - first;
-  const blocks = Array.from({ length: BLOCKS }, (): Pick<Point, 'cells'>[] => []);
+  const blocks = Array.from({ length: PROFILE_BLOCKS }, (): Pick<TimelinePoint, 'cells'>[] => []);
   for (let index = 0; index < count; index++)
-    blocks[Math.floor(((index + 0.5) * BLOCKS) / count)]!.push(points.get(first + index) ?? { cells: new Map() });
+    blocks[Math.floor(((index + 0.5) * PROFILE_BLOCKS) / count)]!.push(points.get(first + index) ?? { cells: new Map() });
   return blocks;
 }
 
-function profileOf({ run, categories, requests }: Summary, blocks: Blocks, loaded: Blocks, stepS: number): Profile {
-  const profile: Record<string, BlockFigure> = {};
+function profileOf({ run, categories, requests }: Summary, blocks: Blocks, loaded: Blocks, stepS: number): RunProfile {
+  const profile: Record<string, BlockEstimate> = {};
   const seconds = loaded.map(({ length }) => length * stepS);
-  const rateFigures = (subject: string, tallies: readonly RequestTally[], countOf: (tally: RequestTally) => number): Named[] => {
+  const rateEstimates = (subject: string, tallies: readonly RequestTally[], countOf: (tally: RequestTally) => number): Named[] => {
     const total = sum(tallies.map(countOf));
     const counts = total === 0 ? [] : loaded.map((points) => countOf(tallyOf(points, subject)));
-    return sum(counts) > 0 ? [['per s', ratioFigure(countFigure(total, 1000 / run.durationMs), counts, seconds)]] : [];
+    return sum(counts) > 0 ? [['per s', ratioEstimate(countEstimate(total, 1000 / run.durationMs), counts, seconds)]] : [];
   };
-  const momentFigures = (subject: string, tallies: readonly RequestTally[]): Named[] => {
+  const momentEstimates = (subject: string, tallies: readonly RequestTally[]): Named[] => {
     const { length } = blocks.flat().filter(({ cells }) => cells.has(rollupKey(subject, 'latency')));
     const curve = tallies.map(({ latency }) => latency.count);
-    return length > 0 && length <= MOMENT_POINTS ? [[AT_ONCE, { ...exactly(sum(curve)), pulls: curve, curve }]] : [];
+    return length > 0 && length <= MOMENT_POINTS ? [[SINGLE_MOMENT, { ...exactEstimate(sum(curve)), pulls: curve, curve }]] : [];
   };
-  const keep = (subject: string, figures: readonly Named[]): void => {
-    for (const [statistic, figure] of figures) profile[figureKey(subject, statistic)] = figure;
+  const keep = (subject: string, estimates: readonly Named[]): void => {
+    for (const [statistic, figure] of estimates) profile[statisticKey(subject, statistic)] = figure;
   };
   for (const { metric, tags, groups, values } of categories.flatMap(({ metrics }) => metrics)) {
     for (const subject of [tags, ...groups.map(({ group }) => ({ group }))].map((each) => seriesLabel(metric, each))) {
       const tallies = blocks.map((points) => tallyOf(points, subject));
       const judged = tallies.map((tally) => tally.judged);
-      keep(subject, trendFigures(tallies, 'low' in values ? [5, 50, 90, 95, 99] : [50, 90, 95, 99]));
+      keep(subject, trendEstimates(tallies, 'low' in values ? [5, 50, 90, 95, 99] : [50, 90, 95, 99]));
       keep(subject, [
-        ...momentFigures(subject, tallies),
-        ...rateFigures(subject, tallies, ({ counted }) => counted),
-        ...shareFigures(tallies, judged),
+        ...momentEstimates(subject, tallies),
+        ...rateEstimates(subject, tallies, ({ counted }) => counted),
+        ...proportionEstimates(tallies, judged),
       ]);
     }
   }
@@ -155,29 +163,33 @@ function profileOf({ run, categories, requests }: Summary, blocks: Blocks, loade
     const tallies = blocks.map((points) => tallyOf(points, subject));
     const countOf = (tally: RequestTally): number => requestCount(tally.latency.count, tally);
     const judged = row.judged === undefined ? tallies.map(countOf) : tallies.map((tally) => tally.judged);
-    keep(subject, [...trendFigures(tallies, [50, 95, 99]), ...momentFigures(subject, tallies), ...rateFigures(subject, tallies, countOf)]);
+    keep(subject, [
+      ...trendEstimates(tallies, [50, 95, 99]),
+      ...momentEstimates(subject, tallies),
+      ...rateEstimates(subject, tallies, countOf),
+    ]);
     // Failures that began after the rollup limit was reached are only in the summary.
-    if (sum(tallies.map(({ failed }) => failed)) === row.failed) keep(subject, shareFigures(tallies, judged));
+    if (sum(tallies.map(({ failed }) => failed)) === row.failed) keep(subject, proportionEstimates(tallies, judged));
   }
   return profile;
 }
 
-function levelsOf({ categories }: Summary, loaded: Blocks, stepS: number): Profile {
-  const profile: Record<string, BlockFigure> = {};
+function levelsOf({ categories }: Summary, loaded: Blocks, stepS: number): RunProfile {
+  const profile: Record<string, BlockEstimate> = {};
   const sumsOf = (subject: string, part: string): number[][] =>
     loaded.map((points) =>
       points.map(({ cells }) => cells.get(rollupKey(subject, part))).flatMap((cell) => (cell?.kind === 'counter' ? cell.sum : [])),
     );
   const keep = (key: string, subject: string, wholes: readonly number[]): void => {
     const areas = sumsOf(subject, PART_OF_KIND.gauge);
-    if (areas.flat().length > 0) profile[key] = ratioFigure(exactly(sum(areas.flat()) / sum(wholes)), areas.map(sum), wholes);
+    if (areas.flat().length > 0) profile[key] = ratioEstimate(exactEstimate(sum(areas.flat()) / sum(wholes)), areas.map(sum), wholes);
   };
   const seconds = loaded.map(({ length }) => length * stepS);
   for (const { metric, tags } of categories.flatMap(({ metrics }) => metrics).filter(({ kind }) => kind === 'gauge')) {
     const subject = seriesLabel(metric, tags);
-    keep(figureKey(subject, 'avg'), subject, seconds);
+    keep(statisticKey(subject, 'avg'), subject, seconds);
   }
-  keep(LATENESS, LATENESS, sumsOf(LATENESS, PART_OF_KIND.counter).map(sum));
+  keep(LATENESS_KEY, LATENESS_KEY, sumsOf(LATENESS_KEY, PART_OF_KIND.counter).map(sum));
   return profile;
 }
 
@@ -187,10 +199,10 @@ export interface Profiler {
   /** Add each counted window once, in any order. */
   add(window: Pick<Window, 'startMs' | 'durationMs' | 'series' | 'health'>): void;
   /** Returns null for a run that never started. */
-  finish(summary: Summary, t0SwarmMs: number): Profile | null;
+  finish(summary: Summary, t0SwarmMs: number): RunProfile | null;
 }
 
-export function createProfiler(types: readonly TypeMetrics[], timeline = createTimeline(BOUNDS)): Profiler {
+export function createProfiler(types: readonly TypeMetrics[], timeline = createTimeline(LIMITS)): Profiler {
   // Endpoint types can share a metric, and only the summary records which type its requests belong to.
   const rules = types.map((type) => requestRules([type]));
   const addSeries = (startMs: number, durationMs: number, { metric, tags, data }: Series): void => {
@@ -208,17 +220,17 @@ export function createProfiler(types: readonly TypeMetrics[], timeline = createT
     add({ startMs, durationMs, series, health }) {
       // A node with nothing scheduled, such as a witness, has no lateness.
       if (health.latenessMsP99 > 0) {
-        addToTimeline(timeline, startMs, LATENESS, PART_OF_KIND.counter, { kind: 'counter', sum: 1 });
-        addToTimeline(timeline, startMs, LATENESS, PART_OF_KIND.gauge, { kind: 'counter', sum: health.latenessMsP99 });
+        addToTimeline(timeline, startMs, LATENESS_KEY, PART_OF_KIND.counter, { kind: 'counter', sum: 1 });
+        addToTimeline(timeline, startMs, LATENESS_KEY, PART_OF_KIND.gauge, { kind: 'counter', sum: health.latenessMsP99 });
       }
       for (const one of series) addSeries(startMs, durationMs, one);
     },
     finish(summary, t0SwarmMs) {
       if (summary.run.durationMs <= 0) return null;
-      const blocks = Array.from({ length: BLOCKS }, (): Point[] => []);
+      const blocks = Array.from({ length: PROFILE_BLOCKS }, (): TimelinePoint[] => []);
       for (const [key, point] of timeline.points) {
         const share = ((key + 0.5) * timeline.stepS * 1000 - t0SwarmMs) / summary.run.durationMs;
-        blocks[Math.min(BLOCKS - 1, Math.max(0, Math.floor(share * BLOCKS)))]!.push(point);
+        blocks[Math.min(PROFILE_BLOCKS - 1, Math.max(0, Math.floor(share * PROFILE_BLOCKS)))]!.push(point);
       }
       const loaded = loadedBlocks(timeline, t0SwarmMs, summary.run.durationMs);
       return { ...profileOf(summary, blocks, loaded, timeline.stepS), ...levelsOf(summary, loaded, timeline.stepS) };

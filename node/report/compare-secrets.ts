@@ -1,10 +1,10 @@
 // Removes secrets from a run before it is compared, so that two runs with different keys have the same request names.
 
 import type { ComparedRun } from './compare-runs.ts';
-import { hiddenIn, hiderOf } from './secrets.ts';
+import { createRunRedactor, redactStrings } from './secrets.ts';
 
 export function runWithoutSecrets(run: ComparedRun, secrets: readonly string[]): ComparedRun {
-  const hide = hiderOf(run.summary, secrets);
+  const hide = createRunRedactor(run.summary, secrets);
   const profile = run.profile && Object.fromEntries(Object.entries(run.profile).map(([key, figure]) => [hide(key), figure]));
-  return { ...run, summary: hiddenIn(run.summary, hide), profile };
+  return { ...run, summary: redactStrings(run.summary, hide), profile };
 }

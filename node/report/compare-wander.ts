@@ -10,26 +10,26 @@
 import { mean, sum } from './numbers.ts';
 
 /** Mean-reversion rates per run. Slower processes are indistinguishable, and would only widen every interval. */
-const PACES = Array.from({ length: 13 }, (_, index) => 2 ** (index - 2));
+const REVERSION_RATES = Array.from({ length: 13 }, (_, index) => 2 ** (index - 2));
 /** Sampling noise as a fraction of the lowest component's power. It masks the high frequencies of a drift. */
-const FLOORS = [0, 0.01];
+const NOISE_FLOORS = [0, 0.01];
 
 /** Returns the variance of a cosine component of an Ornstein-Uhlenbeck process over one run. Component 0 is the mean. */
-function powerOf(pace: number, wave: number): number {
-  const damping = pace / (pace ** 2 + (Math.PI * wave) ** 2);
-  return 2 * damping - (wave === 0 ? 2 : 4) * damping ** 2 * (1 - (-1) ** wave * Math.exp(-pace));
+function powerOf(reversionRate: number, component: number): number {
+  const damping = reversionRate / (reversionRate ** 2 + (Math.PI * component) ** 2);
+  return 2 * damping - (component === 0 ? 2 : 4) * damping ** 2 * (1 - (-1) ** component * Math.exp(-reversionRate));
 }
 
 /** Returns the ratio of the mean's power to that of the lowest components, as a likelihood-weighted geometric mean. */
-function widening(powers: readonly number[], waves: number): number {
-  const fits = PACES.flatMap((pace) =>
-    FLOORS.map((floor) => {
-      const expectedAt = (wave: number): number => powerOf(pace, wave) + floor * powerOf(pace, 1);
+function inflationFactor(powers: readonly number[], components: number): number {
+  const fits = REVERSION_RATES.flatMap((reversionRate) =>
+    NOISE_FLOORS.map((floor) => {
+      const expectedAt = (component: number): number => powerOf(reversionRate, component) + floor * powerOf(reversionRate, 1);
       const expected = powers.map((_, index) => expectedAt(index + 1));
       const scale = mean(powers.map((power, index) => power / expected[index]!));
       return {
         logLikelihood: -sum(expected.map((power) => Math.log(scale * power))) / 2,
-        logFactor: Math.log(expectedAt(0) / mean(expected.slice(0, waves))),
+        logFactor: Math.log(expectedAt(0) / mean(expected.slice(0, components))),
       };
     }),
   );
@@ -39,10 +39,10 @@ function widening(powers: readonly number[], waves: number): number {
 }
 
 /** The estimate has `components` degrees of freedom. */
-export function standardError(pulls: readonly number[], waves: number): number {
-  const heightOf = (wave: number): number =>
-    sum(pulls.map((pull, block) => pull * Math.cos((Math.PI * wave * (block + 0.5)) / pulls.length)));
-  const powers = pulls.slice(1).map((_, index) => 2 * heightOf(index + 1) ** 2);
-  const slow = mean(powers.slice(0, waves));
-  return slow === 0 ? 0 : Math.sqrt(slow * widening(powers, waves));
+export function standardError(influences: readonly number[], components: number): number {
+  const coefficientOf = (component: number): number =>
+    sum(influences.map((influence, block) => influence * Math.cos((Math.PI * component * (block + 0.5)) / influences.length)));
+  const powers = influences.slice(1).map((_, index) => 2 * coefficientOf(index + 1) ** 2);
+  const slow = mean(powers.slice(0, components));
+  return slow === 0 ? 0 : Math.sqrt(slow * inflationFactor(powers, components));
 }

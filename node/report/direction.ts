@@ -5,12 +5,12 @@
 import type { MetricDeclaration } from './stats-types.ts';
 
 /** Null if neither direction is known to be better. */
-export type Better = 'less' | 'more' | null;
+export type BetterDirection = 'less' | 'more' | null;
 
 const BAD = /fail|error|lost|loss|blocked|drop|stalled|frozen|unrepaired|load_share/;
 const GOOD = /^checks$|_(answered|delivery_ratio|audience|cache_hits|bitrate|frame_rate|frame_height|granted)$/;
 
-export function betterOf(metric: string, { kind, unit }: Pick<MetricDeclaration, 'kind' | 'unit'>): Better {
+export function betterDirectionOf(metric: string, { kind, unit }: Pick<MetricDeclaration, 'kind' | 'unit'>): BetterDirection {
   if (kind === 'gauge') return null;
   if (BAD.test(metric) || (kind === 'trend' && unit === 'ms')) return 'less';
   return kind !== 'counter' && (unit === 'mos' || GOOD.test(metric)) ? 'more' : null;

@@ -3,27 +3,27 @@
 // checkpointed aggregate can therefore replace its windows only if the run's final facts confirm every assumption.
 
 import { type Aggregate, type AggregateInit, hasStaleClaims } from './aggregate.ts';
-import type { Span } from './analysis/types.ts';
+import type { AnalysisPeriod } from './analysis/types.ts';
 import { isHostSeries } from './host-tracks.ts';
-import { PLACE_LABELS, type PlaceRules } from './places.ts';
+import { LOCATION_LABELS, type LocationRules } from './places.ts';
 import type { Window } from './stats-types.ts';
 
 /** The facts of a run that determine how its windows are aggregated. */
-export interface FoldTerms {
+export interface AggregationFacts {
   readonly rules: AggregateInit;
   /** The run's nodes, each with the number of its last window or 0. Empty if unknown. */
   readonly members: ReadonlyMap<string, number>;
   /** The span of swarm time in which there can have been load. */
-  readonly possible: Span;
+  readonly possible: AnalysisPeriod;
 }
 
 /** Null means that the result changed while the aggregate was built. */
-type Answers<T> = Map<string, T | null>;
+type RecordedResults<T> = Map<string, T | null>;
 
-export interface Premises {
-  readonly placeByNode: Answers<string>;
-  readonly isScoutByNode: Answers<boolean>;
-  readonly isKeptByMetric: Answers<boolean>;
+export interface AggregatePreconditions {
+  readonly placeByNode: RecordedResults<string>;
+  readonly isScoutByNode: RecordedResults<boolean>;
+  readonly isKeptByMetric: RecordedResults<boolean>;
   /** The earliest end and the latest start of any window with load. */
   endMsMin: number;
   startMsMax: number;
@@ -34,7 +34,7 @@ export interface Premises {
 /** A program can create any number of metric names. An aggregate that reached this many cannot be verified. */
 const METRICS_MAX = 20_000;
 
-export const createPremises = (): Premises => ({
+export const createPreconditions = (): AggregatePreconditions => ({
   placeByNode: new Map(),
   isScoutByNode: new Map(),
   isKeptByMetric: new Map(),
@@ -43,47 +43,60 @@ export const createPremises = (): Premises => ({
   settledFor: null,
 });
 
-function note<T>(answers: Answers<T>, question: string, answer: T): void {
-  const before = answers.get(question);
-  if (before !== answer) answers.set(question, before === undefined ? answer : null);
+function note<T>(results: RecordedResults<T>, key: string, result: T): void {
+  const before = results.get(key);
+  if (before !== result) results.set(key, before === undefined ? result : null);
 }
 
-const areGivenAgain = <T>(answers: Answers<T>, ask: (question: string) => T): boolean =>
-  answers.entries().every(([question, answer]) => ask(question) === answer);
+const stillHold = <T>(results: RecordedResults<T>, lookUp: (key: string) => T): boolean =>
+  results.entries().every(([key, result]) => lookUp(key) === result);
 
-const placeText = (places: PlaceRules, node: string): string => JSON.stringify(PLACE_LABELS.map((label) => places.labelsOf(node)[label]));
+const locationText = (places: LocationRules, node: string): string =>
+  JSON.stringify(LOCATION_LABELS.map((label) => places.labelsOf(node)[label]));
 
-export const boundsText = ({ members, possible }: FoldTerms): string => JSON.stringify([[...members], possible]);
+export const limitsText = ({ members, possible }: AggregationFacts): string => JSON.stringify([[...members], possible]);
 
-export function noteRules(premises: Premises, { places, isScout }: AggregateInit, node: string, { load, series }: Window): void {
-  if (load.length === 0 && !series.some(isHostSeries)) note(premises.isScoutByNode, node, isScout?.(node) === true);
+export function recordRules(
+  preconditions: AggregatePreconditions,
+  { places, isScout }: AggregateInit,
+  node: string,
+  { load, series }: Window,
+): void {
+  if (load.length === 0 && !series.some(isHostSeries)) note(preconditions.isScoutByNode, node, isScout?.(node) === true);
   if (places === undefined) return;
-  note(premises.placeByNode, node, placeText(places, node));
-  if (premises.isKeptByMetric.size >= METRICS_MAX) return;
-  for (const { metric } of series) note(premises.isKeptByMetric, metric, places.isKept(metric));
+  note(preconditions.placeByNode, node, locationText(places, node));
+  if (preconditions.isKeptByMetric.size >= METRICS_MAX) return;
+  for (const { metric } of series) note(preconditions.isKeptByMetric, metric, places.isKept(metric));
 }
 
-export function noteLoadTimes(premises: Premises, { startMs, durationMs }: Window): void {
-  premises.endMsMin = Math.min(premises.endMsMin, startMs + durationMs);
-  premises.startMsMax = Math.max(premises.startMsMax, startMs);
+export function recordLoadTimes(preconditions: AggregatePreconditions, { startMs, durationMs }: Window): void {
+  preconditions.endMsMin = Math.min(preconditions.endMsMin, startMs + durationMs);
+  preconditions.startMsMax = Math.max(preconditions.startMsMax, startMs);
 }
 
-function hasSamePlaces({ placeByNode, isKeptByMetric }: Premises, places: PlaceRules): boolean {
+function hasSameLocations({ placeByNode, isKeptByMetric }: AggregatePreconditions, places: LocationRules): boolean {
   if (placeByNode.size === 0 || isKeptByMetric.size >= METRICS_MAX) return false;
-  return areGivenAgain(placeByNode, (node) => placeText(places, node)) && areGivenAgain(isKeptByMetric, places.isKept);
+  return stillHold(placeByNode, (node) => locationText(places, node)) && stillHold(isKeptByMetric, places.isKept);
 }
 
 /**
  * Returns why the windows would give a different aggregate under these facts, or null if they would not. `hasTail`
  * means that more windows follow.
  */
-export function brokenPremise(premises: Premises, aggregate: Aggregate, terms: FoldTerms, hasTail: boolean): string | null {
-  const { rules, members, possible } = terms;
+export function violatedPrecondition(
+  preconditions: AggregatePreconditions,
+  aggregate: Aggregate,
+  facts: AggregationFacts,
+  hasTail: boolean,
+): string | null {
+  const { rules, members, possible } = facts;
   if (hasStaleClaims(aggregate, rules.isWinner)) return 'it counts different claims than the run';
-  if (!areGivenAgain(premises.isScoutByNode, (node) => rules.isScout?.(node) === true)) return 'it has different scouts than the run';
-  if (rules.places !== undefined && !hasSamePlaces(premises, rules.places)) return 'it has different locations than the run';
-  if (premises.settledFor !== null)
-    return !hasTail && premises.settledFor === boundsText(terms) ? null : 'suspect windows must be evaluated again';
+  if (!stillHold(preconditions.isScoutByNode, (node) => rules.isScout?.(node) === true)) return 'it has different scouts than the run';
+  if (rules.places !== undefined && !hasSameLocations(preconditions, rules.places)) return 'it has different locations than the run';
+  if (preconditions.settledFor !== null)
+    return !hasTail && preconditions.settledFor === limitsText(facts) ? null : 'suspect windows must be evaluated again';
   if (members.size > 0 && aggregate.nodes.keys().some((node) => !members.has(node))) return 'it has nodes that are not part of the run';
-  return premises.endMsMin < possible.fromMs || premises.startMsMax > possible.toMs ? 'it has load at a time when the run had none' : null;
+  return preconditions.endMsMin < possible.fromMs || preconditions.startMsMax > possible.toMs
+    ? 'it has load at a time when the run had none'
+    : null;
 }

@@ -103,18 +103,18 @@ function pageOf(pages: Pages, index: number): Float64Array {
   const number = index >> PAGE_BITS;
   const page = pages[number];
   if (page !== undefined) return page;
-  const made = freePages.pop() ?? new Float64Array(PAGE_SLOTS);
-  pages[number] = made;
-  return made;
+  const created = freePages.pop() ?? new Float64Array(PAGE_SLOTS);
+  pages[number] = created;
+  return created;
 }
 
 function layerOf(histogram: Histogram, layer: number): Pages {
   histogram.layers ??= LAYER_SCALES.map(() => undefined);
   const found = histogram.layers[layer];
   if (found !== undefined) return found;
-  const made = createPages();
-  histogram.layers[layer] = made;
-  return made;
+  const created = createPages();
+  histogram.layers[layer] = created;
+  return created;
 }
 
 /** Converts a value or a sum to thousandths. Above 2^31, a double that was converted from the metric's unit has no finer resolution. */
@@ -136,7 +136,7 @@ function countAt(histogram: Histogram, index: number, units: number): void {
  * Records one value in the metric's unit. Returns false if the value is out of range; it is then counted at the nearest
  * end of the ordinary range.
  */
-export function record(histogram: Histogram, value: number): boolean {
+export function recordInHistogram(histogram: Histogram, value: number): boolean {
   const units = Math.round(value * UNITS_PER_VALUE);
   // The comparison is written so that NaN is also out of range.
   if (units >= 0 && units <= HIGHEST_UNITS) {
@@ -158,7 +158,7 @@ export function record(histogram: Histogram, value: number): boolean {
  */
 export function recordFinely(histogram: Histogram, value: number): boolean {
   const units = toUnits(value);
-  if (!(units > 0 && Math.abs(units - Math.round(units)) > units / (2 * SUB_BUCKET_HALF))) return record(histogram, value);
+  if (!(units > 0 && Math.abs(units - Math.round(units)) > units / (2 * SUB_BUCKET_HALF))) return recordInHistogram(histogram, value);
   recordInLayer(histogram, 0, units);
   return true;
 }
@@ -170,7 +170,7 @@ function recordInLayer(histogram: Histogram, layer: number, units: number): void
 }
 
 /** Clears the counts but keeps the pages, because a series usually covers the same range in the next second. */
-export function reset(histogram: Histogram): void {
+export function resetHistogram(histogram: Histogram): void {
   for (const page of histogram.pages) page?.fill(0);
   histogram.layers = null;
   histogram.count = 0;
@@ -180,8 +180,8 @@ export function reset(histogram: Histogram): void {
 }
 
 /** Empties a histogram that is no longer needed, and makes its pages available for reuse. */
-export function release(histogram: Histogram): void {
-  reset(histogram);
+export function releaseHistogram(histogram: Histogram): void {
+  resetHistogram(histogram);
   for (const page of histogram.pages) if (page !== undefined && freePages.length < FREE_PAGES_MAX) freePages.push(page);
   histogram.pages.fill(undefined);
 }
@@ -195,7 +195,7 @@ function mergePages(into: Pages, from: Pages): void {
   }
 }
 
-export function merge(into: Histogram, from: Histogram): void {
+export function mergeHistograms(into: Histogram, from: Histogram): void {
   mergePages(into.pages, from.pages);
   from.layers?.forEach((pages, layer) => {
     if (pages !== undefined) mergePages(layerOf(into, layer), pages);
@@ -303,7 +303,7 @@ function putZeros(count: number): void {
  * Encodes a histogram in the uncompressed HdrHistogram V2 format: about 40 bytes, plus one or two for each non-zero
  * counter. Each layer follows as a separate histogram with its own scale.
  */
-export function encode(histogram: Histogram): Uint8Array {
+export function encodeHistogram(histogram: Histogram): Uint8Array {
   const ordinary = encodePages(histogram.pages, 1);
   if (histogram.layers === null) return ordinary;
   return joinBytes([

@@ -3,23 +3,23 @@
 // doubling the step. Sums are whole thousandths, so the order of windows does not matter.
 
 import { HOST_METRICS, isHostMetric } from './host-metrics.ts';
-import type { HostFigure } from './impact/types.ts';
+import type { HostMetricInfo } from './impact/types.ts';
 import type { Series, Tags, Window } from './stats-types.ts';
-import { TIMELINE_BOUNDS } from './timeline.ts';
+import { TIMELINE_LIMITS } from './timeline.ts';
 
 /** A host has about 25 tracks. Each takes 60 kB in a run of an hour or more. */
 const TRACKS_MAX = 2000;
-const PARTS = 1000;
+const UNITS_PER_VALUE = 1000;
 
 /** The track that counts a host's windows. */
-export const HEARD = 'scout_heard';
+export const SCOUT_WINDOWS_TRACK = 'scout_heard';
 
 /** These metrics are redundant or vary independently of the load. Thresholds and outputs still have them. */
 const LEFT_OUT = /^host_(cpu_core|load|memory_available|disk_read|disk_written|log_skipped)$/;
 const KEPT = new Map(HOST_METRICS.filter(({ name }) => !LEFT_OUT.test(name)).map((each) => [each.name, each]));
 const SERVICE_TAGS: readonly string[] = ['process', 'log', 'exporter', 'metric'];
 
-export interface HostTrack extends HostFigure {
+export interface HostTrack extends HostMetricInfo {
   /** Index of the track's sum in a point. Its sample count is at the next index. */
   readonly slot: number;
 }
@@ -39,7 +39,7 @@ export const isHostSeries = ({ metric, tags }: { readonly metric: string; readon
 
 const keyOf = (host: string, service: string, metric: string): string => `${host}\u001f${service}\u001f${metric}`;
 
-function trackOf(all: HostTracks, figure: HostFigure): HostTrack | undefined {
+function trackOf(all: HostTracks, figure: HostMetricInfo): HostTrack | undefined {
   const key = keyOf(figure.host, figure.service, figure.metric);
   if (!all.tracks.has(key)) {
     if (all.tracks.size < TRACKS_MAX) all.tracks.set(key, { ...figure, slot: all.tracks.size * 2 });
@@ -48,7 +48,7 @@ function trackOf(all: HostTracks, figure: HostFigure): HostTrack | undefined {
   return all.tracks.get(key);
 }
 
-function figureOf({ metric, tags }: Series): HostFigure | null {
+function hostMetricOf({ metric, tags }: Series): HostMetricInfo | null {
   const declared = KEPT.get(metric);
   if (declared === undefined) return null;
   const service = (declared.tags ?? []).flatMap((tag) => (SERVICE_TAGS.includes(tag) ? (tags[tag] ?? []) : [])).join(' ');
@@ -72,10 +72,10 @@ function doubleStep(all: HostTracks): void {
 export function addToHostTracks(all: HostTracks, { startMs, series }: Window): void {
   const values = new Map<HostTrack, number>();
   for (const one of series.filter(isHostSeries)) {
-    const figure = figureOf(one);
+    const figure = hostMetricOf(one);
     if (figure === null) continue;
-    const heard = trackOf(all, { host: figure.host, service: '', metric: HEARD, unit: 'count', kind: 'level' });
-    if (heard !== undefined) values.set(heard, 1);
+    const reported = trackOf(all, { host: figure.host, service: '', metric: SCOUT_WINDOWS_TRACK, unit: 'count', kind: 'level' });
+    if (reported !== undefined) values.set(reported, 1);
     const track = trackOf(all, figure);
     const { data } = one;
     if (track === undefined || !('sum' in data)) continue;
@@ -85,10 +85,10 @@ export function addToHostTracks(all: HostTracks, { startMs, series }: Window): v
   }
   const key = Math.floor(startMs / all.stepMs);
   for (const [{ slot }, value] of values) {
-    addTo(all.points, key, slot, Math.round(value * PARTS));
+    addTo(all.points, key, slot, Math.round(value * UNITS_PER_VALUE));
     addTo(all.points, key, slot + 1, 1);
   }
-  while (all.points.size > TIMELINE_BOUNDS.pointsMax) doubleStep(all);
+  while (all.points.size > TIMELINE_LIMITS.pointsMax) doubleStep(all);
 }
 
 /** Sorts by host, service and metric. */
@@ -101,13 +101,13 @@ function sumAt({ points, stepMs }: HostTracks, slot: number, fromMs: number, toM
 }
 
 /** Returns the number of a host's windows in a span of swarm time. */
-export function secondsHeard(all: HostTracks, host: string, fromMs: number, toMs: number): number {
-  const heard = all.tracks.get(keyOf(host, '', HEARD));
-  return heard === undefined ? 0 : sumAt(all, heard.slot + 1, fromMs, toMs);
+export function secondsReported(all: HostTracks, host: string, fromMs: number, toMs: number): number {
+  const reported = all.tracks.get(keyOf(host, '', SCOUT_WINDOWS_TRACK));
+  return reported === undefined ? 0 : sumAt(all, reported.slot + 1, fromMs, toMs);
 }
 
 /** Returns the mean over a span of swarm time, or null if nothing was measured. A counter that a window omits counts as zero. */
 export function meanOfTrack(all: HostTracks, { host, kind, slot }: HostTrack, fromMs: number, toMs: number): number | null {
-  const samples = kind === 'counter' ? secondsHeard(all, host, fromMs, toMs) : sumAt(all, slot + 1, fromMs, toMs);
-  return samples === 0 ? null : sumAt(all, slot, fromMs, toMs) / samples / PARTS;
+  const samples = kind === 'counter' ? secondsReported(all, host, fromMs, toMs) : sumAt(all, slot + 1, fromMs, toMs);
+  return samples === 0 ? null : sumAt(all, slot, fromMs, toMs) / samples / UNITS_PER_VALUE;
 }

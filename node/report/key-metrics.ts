@@ -2,7 +2,7 @@
 // by media and streaming quality. A metric that was not measured is left out or explained, never shown as zero.
 
 import { qualityValues } from './quality-metrics.ts';
-import { type BoardView, RECENT_S, type RequestSummary, type Summary, type TypeQuality } from './summary-types.ts';
+import { type DashboardView, RECENT_S, type RequestSummary, type Summary, type TypeQuality } from './summary-types.ts';
 import { formatCount, formatMs, formatPercent, formatRate, formatValue } from './units.ts';
 
 export interface KeyMetric {
@@ -100,7 +100,7 @@ export function keyMetrics(summary: Summary): KeyMetric[] {
 }
 
 /** The same metrics during a run, over its last seconds. */
-export function liveKeyMetrics({ total, quality = [], groups }: BoardView): KeyMetric[] {
+export function liveKeyMetrics({ total, quality = [], groups }: DashboardView): KeyMetric[] {
   const recently = `last ${RECENT_S} s`;
   if (total === undefined) {
     const p95s = groups.flatMap(({ p95Ms }) => p95Ms ?? []);

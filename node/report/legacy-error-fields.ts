@@ -3,7 +3,7 @@
 
 import type { ErrorFields, ErrorStage } from '../base/error-fields.ts';
 import { tlsFields } from '../base/network-cause.ts';
-import type { Reason } from './summary-types.ts';
+import type { VerdictReason } from './summary-types.ts';
 
 const STAGES: readonly (readonly [RegExp, ErrorStage])[] = [
   [/: no connection (within|for) /, 'connect'],
@@ -30,5 +30,5 @@ export function legacyErrorFields(cause: string, example: string): ErrorFields {
 }
 
 /** The same for the `cause` of a verdict reason. */
-export const legacyReasonCause = ({ code, message }: Reason): Reason['cause'] =>
+export const legacyReasonCause = ({ code, message }: VerdictReason): VerdictReason['cause'] =>
   code === 'unplaceable' && message.includes('millicores') ? 'capacity' : undefined;

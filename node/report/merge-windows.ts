@@ -5,11 +5,11 @@
 // not at all.
 
 import type { NodeId, WindowFrame } from '../core/messages.ts';
-import { createHistogram, encode, extremesOf, type Histogram, mergeEncoded, release } from './histogram.ts';
+import { createHistogram, encodeHistogram, extremesOf, type Histogram, mergeEncoded, releaseHistogram } from './histogram.ts';
 import { isAdditive, isMerged, mergeMarker } from './merged-rows.ts';
-import { absorbPair, isPair, type PairSummary, seriesOfPair } from './pairs.ts';
-import { rememberedKeys, seriesKey } from './series.ts';
-import { isQuietMeetingRow, joinQuietMeetingRows } from './session-rows.ts';
+import { isPairSeries, type PairSummary, rankPairSeries, seriesOfPair } from './pairs.ts';
+import { memoizeKeys, seriesKey } from './series.ts';
+import { isQuietMeetingRow, mergeQuietMeetingRows } from './session-rows.ts';
 import type { Series, SeriesData, Tags, Window } from './stats-types.ts';
 import { decodeWindow, encodeWindow } from './window-codec.ts';
 
@@ -26,14 +26,14 @@ export interface MergeRules {
    * Returns the same key for nodes with the same location labels, and null for nodes whose windows are never merged:
    * scouts and unknown nodes.
    */
-  readonly placeOf: (node: NodeId) => string | null;
+  readonly locationOf: (node: NodeId) => string | null;
   /** Returns true if this claim of the node is expected to win (P3), because samples cannot be removed from a sum. */
   readonly isSettled: (claimId: string, node: NodeId) => boolean;
   /** Before T0, a node can still be using its own clock. Null until the start has been decided. */
   readonly t0SwarmMs: number | null;
 }
 
-export const MERGE_BOUNDS = {
+export const MERGE_LIMITS = {
   /** A larger group saves little more, and more windows must be resent if it is rejected. */
   windowsMax: 256,
   /** A group must fit one message. */
@@ -53,7 +53,7 @@ type Sum = { readonly metric: string; readonly tags: Tags } & (
   | { readonly kind: 'rate'; pass: number; total: number }
 );
 
-const keysOf = (kind: string) => rememberedKeys((tags: Tags, metric) => `${kind}:${seriesKey(metric, tags)}`);
+const keysOf = (kind: string) => memoizeKeys((tags: Tags, metric) => `${kind}:${seriesKey(metric, tags)}`);
 const sumKeys = { trend: keysOf('trend'), counter: keysOf('counter'), rate: keysOf('rate'), gauge: keysOf('gauge') };
 
 function addToSums(sums: Map<string, Sum>, { metric, tags, data }: Series): void {
@@ -71,8 +71,9 @@ function addToSums(sums: Map<string, Sum>, { metric, tags, data }: Series): void
 }
 
 function seriesOfSum({ metric, tags, ...sum }: Sum): Series {
-  const data: SeriesData = sum.kind === 'trend' ? { kind: 'trend', histogram: encode(sum.histogram), ...extremesOf(sum.histogram) } : sum;
-  if (sum.kind === 'trend') release(sum.histogram);
+  const data: SeriesData =
+    sum.kind === 'trend' ? { kind: 'trend', histogram: encodeHistogram(sum.histogram), ...extremesOf(sum.histogram) } : sum;
+  if (sum.kind === 'trend') releaseHistogram(sum.histogram);
   return { metric, tags, data };
 }
 
@@ -84,20 +85,20 @@ function splitSeries(candidates: readonly Candidate[]): { kept: Series[][]; shar
   const kept = candidates.map(({ window }) => {
     const own: Series[] = [];
     for (const series of window.series) {
-      if (isPair(series)) absorbPair(worstPairs, series);
+      if (isPairSeries(series)) rankPairSeries(worstPairs, series);
       else if (isQuietMeetingRow(series)) quietMeetings.push(series);
       else if (isAdditive(series)) addToSums(sums, series);
       else own.push(series);
     }
     return own;
   });
-  return { kept, shared: [...sums.values().map(seriesOfSum), ...worstPairs.map(seriesOfPair), ...joinQuietMeetingRows(quietMeetings)] };
+  return { kept, shared: [...sums.values().map(seriesOfSum), ...worstPairs.map(seriesOfPair), ...mergeQuietMeetingRows(quietMeetings)] };
 }
 
 function mergeCandidates(candidates: readonly Candidate[]): WindowGroup[] {
   const size = candidates.length;
   if (size === 1) return [candidates.map(({ node, frame }) => ({ node, frame }))];
-  if (size <= MERGE_BOUNDS.windowsMax) {
+  if (size <= MERGE_LIMITS.windowsMax) {
     const { kept, shared } = splitSeries(candidates);
     const group = candidates.map(({ node, frame, window }, position): NodeWindow => {
       const series = [mergeMarker({ position, size }), ...kept[position]!, ...(position === 0 ? shared : [])];
@@ -106,7 +107,7 @@ function mergeCandidates(candidates: readonly Candidate[]): WindowGroup[] {
     const bytes = group.reduce((sum, { frame }) => sum + frame.payload.length, 0);
     // The sums, or even the marker, can push a window over a limit of the codec, and one unreadable window invalidates
     // its group.
-    if (bytes <= MERGE_BOUNDS.bytesMax && group.every(({ frame }) => decodeWindow(frame.payload).ok)) return [group];
+    if (bytes <= MERGE_LIMITS.bytesMax && group.every(({ frame }) => decodeWindow(frame.payload).ok)) return [group];
   }
   const half = Math.ceil(size / 2);
   return [...mergeCandidates(candidates.slice(0, half)), ...mergeCandidates(candidates.slice(half))];
@@ -115,13 +116,13 @@ function mergeCandidates(candidates: readonly Candidate[]): WindowGroup[] {
 function isMergeable(node: NodeId, window: Window, { isSettled, t0SwarmMs }: MergeRules): boolean {
   const { startMs, durationMs, load, series } = window;
   if (t0SwarmMs === null || startMs < t0SwarmMs) return false;
-  if (durationMs < MERGE_BOUNDS.durationMsMin || durationMs > MERGE_BOUNDS.durationMsMax) return false;
+  if (durationMs < MERGE_LIMITS.durationMsMin || durationMs > MERGE_LIMITS.durationMsMax) return false;
   if (load.length === 0 || isMerged(window)) return false;
   return load.every(({ claims }) => claims.every((claimId) => isSettled(claimId, node))) && series.every(isSummable);
 }
 
 /** No node reaches this value in one second. Sums of larger values could overflow, which would invalidate the whole group. */
-const VALUE_MAX = Number.MAX_SAFE_INTEGER / MERGE_BOUNDS.windowsMax;
+const VALUE_MAX = Number.MAX_SAFE_INTEGER / MERGE_LIMITS.windowsMax;
 
 function isSummable({ data }: Series): boolean {
   if (data.kind === 'gauge') return true;
@@ -137,10 +138,10 @@ export function mergeWindows(windows: readonly NodeWindow[], rules: MergeRules):
   const unchanged: WindowGroup[] = [];
   const merged: WindowGroup[] = [];
   // Processes one location at a time, because long-lived decoded windows are expensive to garbage-collect.
-  for (const [place, ofPlace] of Map.groupBy(windows, ({ node }) => rules.placeOf(node))) {
+  for (const [location, ofLocation] of Map.groupBy(windows, ({ node }) => rules.locationOf(node))) {
     const candidates: Candidate[] = [];
-    for (const { node, frame } of ofPlace) {
-      const decoded = place === null ? null : decodeWindow(frame.payload);
+    for (const { node, frame } of ofLocation) {
+      const decoded = location === null ? null : decodeWindow(frame.payload);
       if (decoded?.ok && isMergeable(node, decoded.value, rules)) candidates.push({ node, frame, window: decoded.value });
       else unchanged.push([{ node, frame }]);
     }

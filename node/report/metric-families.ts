@@ -6,21 +6,21 @@
 import { BUILTIN_METRICS, isLoadLevel, METRIC } from './builtin-metrics.ts';
 import { addToBuckets, toUnits, UNITS_PER_VALUE } from './histogram.ts';
 import { isMachineRow } from './machine-rows.ts';
-import { boundsOf, type Label, labelsOf, outsideName } from './metric-names.ts';
-import { isPair } from './pairs.ts';
+import { bucketBoundariesOf, exportedNameOf, labelsOf, type MetricLabel } from './metric-names.ts';
+import { isPairSeries } from './pairs.ts';
 import { OVERFLOW_TAGS, seriesKey } from './series.ts';
 import { isSessionRow } from './session-rows.ts';
 import type { MetricDeclaration, MetricKind, Series, Tags, Window } from './stats-types.ts';
 import { BYTES_PER_MB } from './units.ts';
 
-export const FAMILY_BOUNDS = {
+export const FAMILY_LIMITS = {
   /** A histogram takes 23 lines of a scrape, so the largest page is a few megabytes. */
   seriesMax: 2_000,
   /** User programs can create any number of metric names. */
   familiesMax: 500,
 } as const;
 
-export interface Buckets {
+export interface HistogramBuckets {
   /** One count for each boundary, and one for values above the last. The counts are not cumulative. */
   readonly counts: number[];
   count: number;
@@ -29,14 +29,14 @@ export interface Buckets {
 }
 
 export interface FamilySeries {
-  readonly labels: readonly Label[];
+  readonly labels: readonly MetricLabel[];
   /** The value of a counter or gauge, in the exported unit. */
   value: number;
   /** Null unless the series is a histogram. */
-  readonly buckets: Buckets | null;
+  readonly buckets: HistogramBuckets | null;
 }
 
-export interface Family {
+export interface MetricFamily {
   /** The name without `_total`. */
   readonly name: string;
   readonly type: 'counter' | 'gauge' | 'histogram';
@@ -52,7 +52,7 @@ export interface Family {
 }
 
 export interface MetricFamilies {
-  readonly families: Map<string, Family>;
+  readonly families: Map<string, MetricFamily>;
   readonly declarations: () => ReadonlyMap<string, MetricDeclaration>;
   readonly seriesMax: number;
   seriesCount: number;
@@ -93,33 +93,33 @@ const OWN_BY_NAME: ReadonlyMap<string, MetricDeclaration> = new Map(OWN_METRICS.
 /** Every output exports this metric for its node, so no metric of a run may have this name. */
 export const NODE_INFO = 'quilt_node_info';
 
-export function createFamilies({ declarations, seriesMax = FAMILY_BOUNDS.seriesMax }: FamiliesInit): MetricFamilies {
+export function createFamilies({ declarations, seriesMax = FAMILY_LIMITS.seriesMax }: FamiliesInit): MetricFamilies {
   const all: MetricFamilies = { families: new Map(), declarations, seriesMax, seriesCount: 0 };
   // These families are created first, so that a run's metrics cannot take their slots or names.
   for (const { name, kind } of OWN_METRICS) familyOf(all, name, kind, '');
   return all;
 }
 
-function familyOf(all: MetricFamilies, metric: string, kind: MetricKind, part: string): Family | null {
+function familyOf(all: MetricFamilies, metric: string, kind: MetricKind, part: string): MetricFamily | null {
   const declared = OWN_BY_NAME.get(metric) ?? BUILTIN.get(metric) ?? all.declarations().get(metric);
   const unit = declared?.kind === kind ? declared.unit : 'count';
-  const outside = outsideName(`${metric}${part}`, kind, unit);
+  const exported = exportedNameOf(`${metric}${part}`, kind, unit);
   const origin = `${metric} ${kind}${part}`;
-  const found = all.families.get(outside.name);
+  const found = all.families.get(exported.name);
   if (found !== undefined) return found.origin === origin ? found : null;
-  if (all.families.size >= FAMILY_BOUNDS.familiesMax || outside.name === NODE_INFO) return null;
-  const bounds = kind === 'trend' ? boundsOf(unit) : [];
-  const made: Family = {
-    ...outside,
+  if (all.families.size >= FAMILY_LIMITS.familiesMax || exported.name === NODE_INFO) return null;
+  const bounds = kind === 'trend' ? bucketBoundariesOf(unit) : [];
+  const created: MetricFamily = {
+    ...exported,
     type: kind === 'trend' ? 'histogram' : kind === 'gauge' ? 'gauge' : 'counter',
     help: `${declared?.help ?? metric}${kind === 'rate' ? (part === '' ? ': all' : ': those that passed') : ''}`,
     bounds,
-    boundsUnits: bounds.map((bound) => Math.round((bound / outside.scale) * UNITS_PER_VALUE)),
+    boundsUnits: bounds.map((bound) => Math.round((bound / exported.scale) * UNITS_PER_VALUE)),
     origin,
     series: new Map(),
   };
-  all.families.set(outside.name, made);
-  return made;
+  all.families.set(exported.name, created);
+  return created;
 }
 
 function seriesOf(
@@ -128,7 +128,7 @@ function seriesOf(
   kind: MetricKind,
   tags: Tags,
   part = '',
-): { family: Family; cell: FamilySeries } | null {
+): { family: MetricFamily; cell: FamilySeries } | null {
   const family = familyOf(all, metric, kind, part);
   if (family === null) {
     countOverflow(all);
@@ -162,7 +162,7 @@ function setGauge(all: MetricFamilies, metric: string, tags: Tags, value: number
   if (found !== null) found.cell.value = value * found.family.scale;
 }
 
-function absorbSeries(all: MetricFamilies, { metric, tags, data }: Series): void {
+function addSeries(all: MetricFamilies, { metric, tags, data }: Series): void {
   if (OWN_BY_NAME.has(metric)) return countOverflow(all);
   if (data.kind === 'counter') return addCounter(all, metric, tags, data.sum);
   if (data.kind === 'gauge') return setGauge(all, metric, tags, data.last);
@@ -182,7 +182,7 @@ function absorbSeries(all: MetricFamilies, { metric, tags, data }: Series): void
 }
 
 /** A group that this window does not mention has no active endpoints. */
-function absorbLoad(all: MetricFamilies, window: Window): void {
+function addLoad(all: MetricFamilies, window: Window): void {
   for (const metric of [METRIC.active, METRIC.planned]) {
     const family = familyOf(all, metric, 'gauge', '');
     for (const cell of family?.series.values() ?? []) cell.value = 0;
@@ -197,7 +197,7 @@ function absorbLoad(all: MetricFamilies, window: Window): void {
 }
 
 /** Adds one closed window of this node. Duplicates are not detected, so each window must be added only once. */
-export function absorbWindow(all: MetricFamilies, window: Window): void {
+export function addWindowToFamilies(all: MetricFamilies, window: Window): void {
   const { health } = window;
   addCounter(all, OWN.windows, {}, 1);
   addCounter(all, OWN.tainted, {}, health.tainted.length > 0 ? 1 : 0);
@@ -206,11 +206,12 @@ export function absorbWindow(all: MetricFamilies, window: Window): void {
   setGauge(all, OWN.loopDelay, {}, health.loopDelayMsMax);
   setGauge(all, OWN.lateness, {}, health.latenessMsP99);
   addCounter(all, OWN.socketDrops, {}, health.socketDrops);
-  absorbLoad(all, window);
+  addLoad(all, window);
   for (const { group, side, cause, count } of window.errors) addCounter(all, METRIC.errors, { group, side, cause }, count);
   for (const series of window.series)
-    if (!isLoadLevel(series) && !isPair(series) && !isSessionRow(series) && !isMachineRow(series)) absorbSeries(all, series);
+    if (!isLoadLevel(series) && !isPairSeries(series) && !isSessionRow(series) && !isMachineRow(series)) addSeries(all, series);
 }
 
 /** Returns the sum of a histogram in the exported unit. */
-export const sumOf = (family: Family, buckets: Buckets): number => (buckets.sumUnits * family.scale) / UNITS_PER_VALUE;
+export const histogramSumOf = (family: MetricFamily, buckets: HistogramBuckets): number =>
+  (buckets.sumUnits * family.scale) / UNITS_PER_VALUE;

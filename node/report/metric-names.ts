@@ -5,7 +5,7 @@
 
 import type { MetricKind, MetricUnit, Tags } from './stats-types.ts';
 
-export interface OutsideName {
+export interface ExportedName {
   readonly name: string;
   /** The last word of the name, or '' if the name has no unit. */
   readonly unit: string;
@@ -29,11 +29,11 @@ const clean = (text: string): string => text.replaceAll(/[^a-zA-Z0-9_]/g, '_');
  * `http_req_duration` in ms becomes `quilt_http_req_duration_seconds`. A name that already contains its unit, such as
  * `cost_usd`, gets no suffix. A rate is exported as two counters without a unit.
  */
-export function outsideName(metric: string, kind: MetricKind, unit: MetricUnit): OutsideName {
+export function exportedNameOf(metric: string, kind: MetricKind, unit: MetricUnit): ExportedName {
   const { word, scale } = UNITS[kind === 'rate' ? 'count' : unit];
   const base = `quilt_${clean(unit === 'ms' ? metric.replace(/_ms$/, '') : metric)}`.replace(/_total$/, '');
-  const isSaid = word === '' || `${base}_`.includes(`_${word}_`);
-  const name = isSaid ? base : `${base}_${word}`;
+  const hasUnit = word === '' || `${base}_`.includes(`_${word}_`);
+  const name = hasUnit ? base : `${base}_${word}`;
   return { name, unit: word !== '' && name.endsWith(`_${word}`) ? word : '', scale };
 }
 
@@ -46,13 +46,13 @@ const BOUNDS_MOS = [1, 1.25, 1.5, 1.75, 2, 2.25, 2.5, 2.75, 3, 3.25, 3.5, 3.6, 3
 const BOUNDS_PERCENT = [0, 0.1, 0.2, 0.5, 1, 2, 3, 5, 7.5, 10, 15, 20, 30, 40, 50, 60, 70, 80, 90, 100];
 const BOUNDS_OTHER = [0, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1e3, 2e3, 5e3, 1e4, 2e4, 5e4, 1e5, 2e5, 5e5, 1e6];
 
-export function boundsOf(unit: MetricUnit): readonly number[] {
+export function bucketBoundariesOf(unit: MetricUnit): readonly number[] {
   if (unit === 'ms') return BOUNDS_SECONDS;
   if (unit === 'mos') return BOUNDS_MOS;
   return unit === 'percent' ? BOUNDS_PERCENT : BOUNDS_OTHER;
 }
 
-export type Label = readonly [name: string, value: string];
+export type MetricLabel = readonly [name: string, value: string];
 
 /** The receiver would reject a longer value, together with the rest of the batch. */
 const LABEL_LENGTH_MAX = 256;
@@ -60,7 +60,7 @@ const LABEL_LENGTH_MAX = 256;
 const RESERVED: ReadonlySet<string> = new Set(['le', 'quantile', 'node', 'vendor', 'region', 'run', 'job', 'instance']);
 
 /** Converts tags to labels, sorted by name. Different tags never map to the same label. */
-export function labelsOf(tags: Tags): Label[] {
+export function labelsOf(tags: Tags): MetricLabel[] {
   const labels = new Map<string, string>();
   for (const tag of Object.keys(tags).sort()) {
     let name = clean(tag);

@@ -2,8 +2,8 @@
 // output of per-node metrics receives it. This file also flattens a family to the samples that the text format and
 // remote write share, with histograms in Prometheus form: cumulative buckets, count and sum.
 
-import { type Family, sumOf } from './metric-families.ts';
-import type { Label } from './metric-names.ts';
+import { histogramSumOf, type MetricFamily } from './metric-families.ts';
+import type { MetricLabel } from './metric-names.ts';
 
 export interface MetricSource {
   /** The node's PeerId, which is unique. */
@@ -16,7 +16,7 @@ export interface MetricSource {
 }
 
 export interface MetricSnapshot {
-  readonly families: readonly Family[];
+  readonly families: readonly MetricFamily[];
   readonly source: MetricSource;
   /** Empty until the node has joined a run. */
   readonly run: string;
@@ -27,7 +27,7 @@ export interface MetricSnapshot {
 }
 
 /** Returns the labels that every series of a node has. Unknown values are omitted. */
-export const sourceLabels = ({ source, run }: Pick<MetricSnapshot, 'source' | 'run'>): Label[] =>
+export const sourceLabels = ({ source, run }: Pick<MetricSnapshot, 'source' | 'run'>): MetricLabel[] =>
   (
     [
       ['node', source.name],
@@ -37,9 +37,9 @@ export const sourceLabels = ({ source, run }: Pick<MetricSnapshot, 'source' | 'r
     ] as const
   ).filter(([, value]) => value !== '');
 
-export interface Sample {
+export interface MetricSample {
   readonly name: string;
-  readonly labels: readonly Label[];
+  readonly labels: readonly MetricLabel[];
   readonly value: number;
 }
 
@@ -50,7 +50,7 @@ export function numberText(value: number): string {
   return value > 0 ? '+Inf' : '-Inf';
 }
 
-export function* samplesOf(family: Family): Generator<Sample, void, undefined> {
+export function* samplesOf(family: MetricFamily): Generator<MetricSample, void, undefined> {
   for (const { labels, value, buckets } of family.series.values()) {
     if (buckets === null) {
       yield { name: family.type === 'counter' ? `${family.name}_total` : family.name, labels, value };
@@ -62,7 +62,7 @@ export function* samplesOf(family: Family): Generator<Sample, void, undefined> {
       const le = numberText(family.bounds[index] ?? Number.POSITIVE_INFINITY);
       yield { name: `${family.name}_bucket`, labels: [...labels, ['le', le]], value: below };
     }
-    yield { name: `${family.name}_sum`, labels, value: sumOf(family, buckets) };
+    yield { name: `${family.name}_sum`, labels, value: histogramSumOf(family, buckets) };
     yield { name: `${family.name}_count`, labels, value: buckets.count };
   }
 }

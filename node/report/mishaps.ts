@@ -7,7 +7,7 @@ import type { Note } from './notes.ts';
 import type { Window } from './stats-types.ts';
 import { formatDuration } from './units.ts';
 
-export interface Mishap {
+export interface GeneratorIncident {
   readonly node: NodeId;
   /** Swarm time at which the incident ended. */
   readonly atMs: number;
@@ -17,21 +17,24 @@ export interface Mishap {
 }
 
 /** Shorter stalls appear only in the metrics and as tainted windows. */
-export const STILL_MS_MIN = 2000;
+export const STALL_MS_MIN = 2000;
 /** Maximum per run. Further incidents would only repeat these. */
-const MISHAPS_MAX = 200;
+const INCIDENTS_MAX = 200;
 
-export const stoodStill = (name: string, ms: number): string => `${name} was unresponsive for ${formatDuration(ms)}`;
+export const unresponsiveText = (name: string, ms: number): string => `${name} was unresponsive for ${formatDuration(ms)}`;
 
-export function noteMishaps(mishaps: Mishap[], node: NodeId, { startMs, durationMs, health }: Window): void {
-  if (mishaps.length >= MISHAPS_MAX) return;
+export function recordIncidents(incidents: GeneratorIncident[], node: NodeId, { startMs, durationMs, health }: Window): void {
+  if (incidents.length >= INCIDENTS_MAX) return;
   const atMs = startMs + durationMs;
-  if (health.loopDelayMsMax >= STILL_MS_MIN) mishaps.push({ node, atMs, is: 'stood still', ms: health.loopDelayMsMax });
-  if (health.tainted.includes(LOST_PART.worker)) mishaps.push({ node, atMs, is: 'worker died', ms: 0 });
+  if (health.loopDelayMsMax >= STALL_MS_MIN) incidents.push({ node, atMs, is: 'stood still', ms: health.loopDelayMsMax });
+  if (health.tainted.includes(LOST_PART.worker)) incidents.push({ node, atMs, is: 'worker died', ms: 0 });
 }
 
-export function mishapEvents(mishaps: readonly Mishap[], names: ReadonlyMap<NodeId, string>): (Note & { readonly atSwarmMs: number })[] {
-  const sorted = [...mishaps].sort((left, right) => left.atMs - right.atMs);
+export function incidentEvents(
+  incidents: readonly GeneratorIncident[],
+  names: ReadonlyMap<NodeId, string>,
+): (Note & { readonly atSwarmMs: number })[] {
+  const sorted = [...incidents].sort((left, right) => left.atMs - right.atMs);
   // One stall appears both in the node's window and in the window with the next message from its workers.
   const single = sorted.filter(
     ({ node, atMs, is, ms }, index) =>
@@ -42,6 +45,6 @@ export function mishapEvents(mishaps: readonly Mishap[], names: ReadonlyMap<Node
     const event = { atSwarmMs: atMs, level: 'warning', kind: 'trouble' } as const;
     if (is === 'worker died') return { ...event, text: `a worker of ${name} died` };
     const spans = [{ kind: 'trouble', key: `${node} ${atMs}`, is: 'whole', agoMs: ms }] as const;
-    return { ...event, text: stoodStill(name, ms), spans };
+    return { ...event, text: unresponsiveText(name, ms), spans };
   });
 }

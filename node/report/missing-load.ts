@@ -4,8 +4,8 @@
 // because each node's estimate of swarm time shifts slightly and leaves gaps between windows where the load had none.
 
 import type { Aggregate } from './aggregate.ts';
-import type { Gap } from './aggregate-read.ts';
-import type { Span } from './impact/departures.ts';
+import type { WindowGap } from './aggregate-read.ts';
+import type { TimeSpan } from './impact/departures.ts';
 import { LOST_PART } from './lost-parts.ts';
 import type { NodeFacts, SummaryFacts } from './summary-facts.ts';
 
@@ -18,9 +18,9 @@ export interface MissingLoad {
 }
 
 /** Time uncertainty of the levels. Each node reports them once a second at its own moment, in the next window that closes. */
-const BLUR_MS = 2000;
+const UNCERTAINTY_MS = 2000;
 /** Fraction of the planned load. Less than this can be caused by the drift between the nodes' clocks in one second. */
-const MISSING_SHARE_MIN = 0.01;
+const MISSING_RATIO_MIN = 0.01;
 
 interface Second {
   /** The planned load in the middle of the second. */
@@ -34,7 +34,7 @@ interface Second {
 export function missingLoad(
   { timeline }: Pick<Aggregate, 'timeline'>,
   { t0SwarmMs, endSwarmMs, plannedCurve }: Pick<SummaryFacts, 't0SwarmMs' | 'endSwarmMs' | 'plannedCurve'>,
-  excused: readonly Span[] = [],
+  excused: readonly TimeSpan[] = [],
 ): ReadonlyMap<string, MissingLoad> {
   const found = new Map<string, MissingLoad>();
   const { stepMs: curveMs, groups = [] } = plannedCurve;
@@ -43,8 +43,8 @@ export function missingLoad(
   const lengthMs = endSwarmMs - t0SwarmMs;
   for (const { name, active } of groups) {
     const leastAbout = (fromMs: number, toMs: number): number => {
-      if (fromMs < BLUR_MS || toMs + BLUR_MS > lengthMs) return 0;
-      const near = active.slice(Math.floor((fromMs - BLUR_MS) / curveMs), Math.ceil((toMs + BLUR_MS) / curveMs) + 1);
+      if (fromMs < UNCERTAINTY_MS || toMs + UNCERTAINTY_MS > lengthMs) return 0;
+      const near = active.slice(Math.floor((fromMs - UNCERTAINTY_MS) / curveMs), Math.ceil((toMs + UNCERTAINTY_MS) / curveMs) + 1);
       return near.length === 0 ? 0 : Math.min(...near);
     };
     const seconds: Second[] = [];
@@ -52,7 +52,7 @@ export function missingLoad(
       const fromMs = key * pointMs - t0SwarmMs;
       const least = leastAbout(fromMs, fromMs + pointMs);
       // A node's last windows are lost with it.
-      const isExcused = excused.some((span) => (key + 1) * pointMs + BLUR_MS > span.fromMs && key * pointMs < span.toMs);
+      const isExcused = excused.some((span) => (key + 1) * pointMs + UNCERTAINTY_MS > span.fromMs && key * pointMs < span.toMs);
       const missing = isExcused ? 0 : least - (timeline.points.get(key)?.load.get(name)?.ownedMs ?? 0) / pointMs;
       seconds.push({ planned: active[Math.round((fromMs + pointMs / 2) / curveMs)] ?? 0, least, missing });
     }
@@ -66,9 +66,9 @@ export function missingLoad(
 }
 
 /** A node that dies loses its load, but a surviving node may have run the load whose windows are missing. */
-export function hasGapsOfLiving(gaps: readonly Gap[], nodes: readonly Pick<NodeFacts, 'node' | 'state'>[]): boolean {
-  const living = new Set(nodes.flatMap(({ node, state }) => (state === 'finished' ? node : [])));
-  return gaps.some(({ node, isPart }) => !isPart && living.has(node));
+export function hasGapsOnSurvivors(gaps: readonly WindowGap[], nodes: readonly Pick<NodeFacts, 'node' | 'state'>[]): boolean {
+  const survivors = new Set(nodes.flatMap(({ node, state }) => (state === 'finished' ? node : [])));
+  return gaps.some(({ node, isPart }) => !isPart && survivors.has(node));
 }
 
 /** Returns true if a node that had load was restarted, or one of the `lost` nodes sent its last window before the load ended. */
@@ -78,14 +78,14 @@ export function hasDiedUnderLoad(
   endSwarmMs: number | null,
 ): boolean {
   const endedEarly = ({ node }: Pick<NodeFacts, 'node'>): boolean =>
-    (nodes.get(node)?.newestStartMs ?? Number.NEGATIVE_INFINITY) + BLUR_MS < (endSwarmMs ?? Number.NEGATIVE_INFINITY);
+    (nodes.get(node)?.newestStartMs ?? Number.NEGATIVE_INFINITY) + UNCERTAINTY_MS < (endSwarmMs ?? Number.NEGATIVE_INFINITY);
   return (
     lost.some(endedEarly) || tainted.some(({ node, reasons }) => reasons.includes(LOST_PART.node) && (nodes.get(node)?.started ?? 0) > 0)
   );
 }
 
 /** Less than half an endpoint is an artifact of a window boundary. */
-const isMissing = ({ least, missing }: Second): boolean => missing >= Math.max(0.5, least * MISSING_SHARE_MIN);
+const isMissing = ({ least, missing }: Second): boolean => missing >= Math.max(0.5, least * MISSING_RATIO_MIN);
 
 /** Sums the missing load. A gap that reaches the last second with a known plan is extended into the adjacent unknown seconds. */
 function sumOf(seconds: readonly Second[], pointMs: number): { missing: number; points: number; endpoints: number } {
@@ -99,7 +99,7 @@ function sumOf(seconds: readonly Second[], pointMs: number): { missing: number; 
     // A stalled node reports the level that it had after the stall, which can fill one second of a gap. The two halves
     // are one gap.
     const isHalf = to - from === 2 && (isPairAt(from - 3) || isPairAt(to + 1));
-    if ((to - from) * pointMs > BLUR_MS || isHalf) {
+    if ((to - from) * pointMs > UNCERTAINTY_MS || isHalf) {
       let [first, last] = [from, to];
       while (isEdge(first - 1)) first -= 1;
       while (isEdge(last)) last += 1;

@@ -29,7 +29,7 @@ export interface NoteRow {
   readonly spans?: readonly SpanMark[];
 }
 
-export interface Band {
+export interface TimeBand {
   readonly kind: NoteKind;
   readonly fromMs: number;
   /** Null while the band is still open. Equal to `fromMs` for an instantaneous event. */
@@ -46,20 +46,20 @@ interface OpenBand {
 }
 
 /** Returns the bands and instantaneous events of the given kinds, ordered by start time. */
-export function bandsOf(rows: readonly NoteRow[], kinds: ReadonlySet<NoteKind>): Band[] {
-  const bands: Band[] = [];
+export function bandsOf(rows: readonly NoteRow[], kinds: ReadonlySet<NoteKind>): TimeBand[] {
+  const bands: TimeBand[] = [];
   const open = new Map<string, OpenBand>();
   for (const row of rows) {
     const { atMs, text, kind, spans = [] } = row;
     if (spans.length === 0 && kind !== undefined && kinds.has(kind)) bands.push({ kind, fromMs: atMs, toMs: atMs, text });
-    for (const mark of spans) if (kinds.has(mark.kind)) takeMark(bands, open, mark, row);
+    for (const mark of spans) if (kinds.has(mark.kind)) applySpanMark(bands, open, mark, row);
   }
   for (const { kind, fromMs, text } of open.values()) bands.push({ kind, fromMs, toMs: null, text });
   return bands.sort((left, right) => left.fromMs - right.fromMs);
 }
 
 /** Closes the open band with this key, or all bands of the kind for `ALL_KEYS`. Returns false if none was open. */
-function close(bands: Band[], open: Map<string, OpenBand>, { kind, key }: SpanMark, toMs: number, text: string): boolean {
+function close(bands: TimeBand[], open: Map<string, OpenBand>, { kind, key }: SpanMark, toMs: number, text: string): boolean {
   const ended = [...open].filter(([, band]) => band.kind === kind && (key === ALL_KEYS || band.key === key));
   for (const [name, band] of ended) {
     open.delete(name);
@@ -69,7 +69,7 @@ function close(bands: Band[], open: Map<string, OpenBand>, { kind, key }: SpanMa
   return ended.length > 0;
 }
 
-function takeMark(bands: Band[], open: Map<string, OpenBand>, mark: SpanMark, { atMs, text, kind: ofNote }: NoteRow): void {
+function applySpanMark(bands: TimeBand[], open: Map<string, OpenBand>, mark: SpanMark, { atMs, text, kind: ofNote }: NoteRow): void {
   const { kind, key, is, agoMs = 0 } = mark;
   const momentMs = atMs - agoMs;
   const name = `${kind} ${key}`;

@@ -1,22 +1,22 @@
 // Describes the operator commands that changed the load, for events and the verdict.
 
-import type { ScaleOrder } from '../plan/plan-types.ts';
+import type { ScaleCommand } from '../plan/plan-types.ts';
 import { formatDuration, plural } from './units.ts';
 
 const SHOWN = 4;
 
-const whatOf = ({ group }: Pick<ScaleOrder, 'group'>): string => (group === '*' ? 'the load' : group);
-function doneTo({ factor }: Pick<ScaleOrder, 'factor'>): string {
+const whatOf = ({ group }: Pick<ScaleCommand, 'group'>): string => (group === '*' ? 'the load' : group);
+function doneTo({ factor }: Pick<ScaleCommand, 'factor'>): string {
   // After several commands the factor is a product, so it is rounded to three digits.
   const times = Number(factor.toPrecision(3));
   return factor === 0 ? 'is paused' : times === 1 ? 'is back to the plan' : `is scaled x${times}`;
 }
 
-export const orderText = (order: Pick<ScaleOrder, 'group' | 'factor'>): string => `${whatOf(order)} ${doneTo(order)}`;
+export const scaleCommandText = (command: Pick<ScaleCommand, 'group' | 'factor'>): string => `${whatOf(command)} ${doneTo(command)}`;
 
 /** Returns an empty string if the load followed the plan until the end. */
-export function ordersText(orders: readonly ScaleOrder[], endMs: number): string {
-  const carriedOut = orders.filter(({ atMs }) => atMs < endMs);
-  const told = carriedOut.slice(0, SHOWN).map((order) => `${orderText(order)} from ${formatDuration(order.atMs)}`);
-  return [...told, ...(carriedOut.length > SHOWN ? [plural(carriedOut.length - SHOWN, 'more change')] : [])].join(', ');
+export function scaleCommandsText(commands: readonly ScaleCommand[], endMs: number): string {
+  const applied = commands.filter(({ atMs }) => atMs < endMs);
+  const shown = applied.slice(0, SHOWN).map((command) => `${scaleCommandText(command)} from ${formatDuration(command.atMs)}`);
+  return [...shown, ...(applied.length > SHOWN ? [plural(applied.length - SHOWN, 'more change')] : [])].join(', ');
 }

@@ -11,7 +11,7 @@ import type { Aggregate } from './aggregate.ts';
 import { UNITS_PER_VALUE } from './histogram.ts';
 import { addSums, type RequestRules, requestRules } from './request-tally.ts';
 import type { SummaryFacts } from './summary-facts.ts';
-import { type Point, type PointCell, rollupKey } from './timeline.ts';
+import { type PointCell, rollupKey, type TimelinePoint } from './timeline.ts';
 
 export interface Outage {
   /** Time since T0 at which the outage began. */
@@ -26,9 +26,9 @@ export interface Outage {
 const OUTAGE_MS_MIN = 3000;
 const FAILURES_MIN = 3;
 /** Fraction of a group's planned peak. Below it, failures of the last few endpoints of a ramp can be their own problem. */
-const FEW_SHARE = 0.2;
+const LOW_LOAD_RATIO = 0.2;
 /** A target that fails occasionally also fails several times in a row. A run of failures counts only if it is less probable than this. */
-const CHANCE_MAX = 1e-4;
+const PROBABILITY_MAX = 1e-4;
 
 interface Counted {
   readonly failed: number;
@@ -39,7 +39,7 @@ interface Counted {
  * Returns the points in which the generator was overloaded on at least half of the nodes, so that it may have caused
  * the failures itself.
  */
-export function doubtfulPoints({ timeline, tainted, nodes }: Pick<Aggregate, 'timeline' | 'tainted' | 'nodes'>): ReadonlySet<number> {
+export function overloadedPoints({ timeline, tainted, nodes }: Pick<Aggregate, 'timeline' | 'tainted' | 'nodes'>): ReadonlySet<number> {
   const windows = new Map<number, number>();
   for (const { startMs } of tainted) {
     const key = Math.floor(startMs / (1000 * timeline.stepS));
@@ -59,7 +59,7 @@ const longestOf = ({ open, packed }: Extract<PointCell, { kind: 'trend' }>): num
   Math.max((open?.maxUnits ?? 0) / UNITS_PER_VALUE, ...packed.map(({ extremes }) => extremes.max));
 
 /** Returns the counts of a group's requests of all kinds for each point. */
-function momentsOf(points: readonly (readonly [number, Point])[], rules: RequestRules, group: string): Moment[] {
+function momentsOf(points: readonly (readonly [number, TimelinePoint])[], rules: RequestRules, group: string): Moment[] {
   const ofRollups = [...rules].map(([metric, of]) => [rollupKey(metric, group), of] as const);
   return points.map(([key, point]) => {
     const sums = { counted: 0, judged: 0, failed: 0 };
@@ -79,13 +79,13 @@ function momentsOf(points: readonly (readonly [number, Point])[], rules: Request
 }
 
 /** Returns true if this many consecutive failures are unlikely at the target's usual failure rate. */
-function isNoChance(failures: number, total: Counted): boolean {
+function isSignificant(failures: number, total: Counted): boolean {
   const others = total.failed - failures;
-  return failures >= FAILURES_MIN && (others / Math.max(1, others + total.succeeded)) ** failures < CHANCE_MAX;
+  return failures >= FAILURES_MIN && (others / Math.max(1, others + total.succeeded)) ** failures < PROBABILITY_MAX;
 }
 
 /** The period since the last success. */
-interface Stretch {
+interface OpenPeriod {
   readonly fromMs: number;
   /** The time in which load was planned or requests failed. */
   lastedMs: number;
@@ -107,18 +107,18 @@ export function outagesOf(
   const lengthMs = endSwarmMs - t0SwarmMs;
   const points = [...timeline.points].sort(([left], [right]) => left - right);
   const rules = requestRules(types);
-  const doubtful = doubtfulPoints(aggregate);
+  const overloaded = overloadedPoints(aggregate);
   const planned = plannedFromCurve(plannedCurve, lengthMs);
   for (const group of groups.keys()) {
     const moments = momentsOf(points, rules, group);
     const levelAt = (key: number): number => planned?.(group, (key + 0.5) * pointMs - t0SwarmMs) ?? 1;
-    const outages = outagesIn(moments, { pointMs, lengthMs, t0SwarmMs, levelAt, isDoubtful: (key) => doubtful.has(key) });
+    const outages = outagesIn(moments, { pointMs, lengthMs, t0SwarmMs, levelAt, isDoubtful: (key) => overloaded.has(key) });
     if (outages.length > 0) found.set(group, outages);
   }
   return found;
 }
 
-interface Around {
+interface OutageContext {
   readonly pointMs: number;
   readonly lengthMs: number;
   readonly t0SwarmMs: number;
@@ -126,23 +126,23 @@ interface Around {
   readonly isDoubtful: (key: number) => boolean;
 }
 
-function outagesIn(moments: readonly Moment[], { pointMs, lengthMs, t0SwarmMs, levelAt, isDoubtful }: Around): Outage[] {
-  const answered = moments.filter(({ succeeded }) => succeeded > 0);
-  const [first, last] = [answered[0], answered.at(-1)];
+function outagesIn(moments: readonly Moment[], { pointMs, lengthMs, t0SwarmMs, levelAt, isDoubtful }: OutageContext): Outage[] {
+  const successful = moments.filter(({ succeeded }) => succeeded > 0);
+  const [first, last] = [successful[0], successful.at(-1)];
   // A target that never responded had no outage; it was never up.
   if (first === undefined || last === undefined) return [];
   const sum = (count: (moment: Moment) => number): number => moments.reduce((total, moment) => total + count(moment), 0);
   const total = { failed: sum(({ failed }) => failed), succeeded: sum(({ succeeded }) => succeeded) };
-  const isSteady = answered.length * 2 > last.key - first.key;
+  const isSteady = successful.length * 2 > last.key - first.key;
   const levelMax = Math.max(...moments.map(({ key }) => levelAt(key)));
   const outages: Outage[] = [];
-  let open: Stretch = { fromMs: 0, lastedMs: 0, levelMs: 0, failures: 0, isDoubtful: false };
+  let open: OpenPeriod = { fromMs: 0, lastedMs: 0, levelMs: 0, failures: 0, isDoubtful: false };
   /** `longestMs` is the latency of the first responses after the period. A period without requests made no request wait. */
   const close = (toMs: number | null, longestMs: number): void => {
     const { fromMs, lastedMs, levelMs, failures } = open;
     const isHang = isSteady && !open.isDoubtful && failures === 0 && longestMs >= lastedMs;
-    const isOfFew = levelMs < lastedMs * levelMax * FEW_SHARE;
-    if (lastedMs >= OUTAGE_MS_MIN && !isOfFew && (isHang || isNoChance(failures, total))) outages.push({ fromMs, toMs, failures });
+    const isOfFew = levelMs < lastedMs * levelMax * LOW_LOAD_RATIO;
+    if (lastedMs >= OUTAGE_MS_MIN && !isOfFew && (isHang || isSignificant(failures, total))) outages.push({ fromMs, toMs, failures });
   };
   for (const { key, failed, succeeded, longestMs } of moments) {
     const atMs = key * pointMs - t0SwarmMs;

@@ -31,7 +31,7 @@ export function rankPair(worst: PairSummary[], pair: PairSummary): void {
   worst.sort(worstFirst).splice(PAIRS_MAX);
 }
 
-export const isPair = ({ metric }: Series): boolean => metric === PAIR_METRIC;
+export const isPairSeries = ({ metric }: Series): boolean => metric === PAIR_METRIC;
 
 /** Encodes a pair as a series. The score is a tag, because the values of series with equal tags are summed in transit. */
 export const seriesOfPair = (pair: PairSummary): Series => ({
@@ -40,7 +40,7 @@ export const seriesOfPair = (pair: PairSummary): Series => ({
   data: { kind: 'counter', sum: 1 },
 });
 
-export function absorbPair(worst: PairSummary[], { tags }: Series): void {
+export function rankPairSeries(worst: PairSummary[], { tags }: Series): void {
   const { group = '', publisher = '', subscriber = '', media } = tags;
   const score = Number(tags.score);
   if (Number.isFinite(score) && (media === 'audio' || media === 'video')) rankPair(worst, { group, publisher, subscriber, media, score });

@@ -8,23 +8,23 @@ import { METRIC } from './builtin-metrics.ts';
 import { recordedNames } from './call-names.ts';
 import { createHistogram, type Histogram, mergeEncoded, valueAtPercentile } from './histogram.ts';
 import type { Infer } from './schemas/builders.ts';
-import type { placeLatencySchema } from './schemas/metrics.ts';
+import type { locationLatencySchema } from './schemas/metrics.ts';
 import type { GroupLoad, Series, Tags, TypeMetrics, Window } from './stats-types.ts';
 import type { Threshold } from './threshold-syntax.ts';
 
-export const PLACE_LABELS = ['vendor', 'region'] as const;
-export type PlaceLabel = (typeof PLACE_LABELS)[number];
+export const LOCATION_LABELS = ['vendor', 'region'] as const;
+export type LocationLabel = (typeof LOCATION_LABELS)[number];
 
 const VALUES_MAX = 64;
 /** Stands for all label values beyond VALUES_MAX. */
-export const OTHER = 'other';
+export const OTHER_LOCATION = 'other';
 /** Stands for nodes without the label. */
 export const NO_LABEL = 'none';
 
-type MetricFold = { readonly kind: 'trend'; readonly histogram: Histogram } | { readonly kind: 'rate'; pass: number; total: number };
+type MetricAggregate = { readonly kind: 'trend'; readonly histogram: Histogram } | { readonly kind: 'rate'; pass: number; total: number };
 
-export interface PlaceFold {
-  readonly label: PlaceLabel;
+export interface LocationAggregate {
+  readonly label: LocationLabel;
   readonly value: string;
   started: number;
   finished: number;
@@ -33,13 +33,13 @@ export interface PlaceFold {
   errorsGenerator: number;
   windows: number;
   windowsTainted: number;
-  readonly metrics: Map<string, MetricFold>;
+  readonly metrics: Map<string, MetricAggregate>;
 }
 
 /** Keyed by `${label} ${value}`. */
-export type Places = Map<string, PlaceFold>;
+export type LocationAggregates = Map<string, LocationAggregate>;
 
-export interface PlaceRules {
+export interface LocationRules {
   readonly labelsOf: (node: NodeId) => Tags;
   readonly isKept: (metric: string) => boolean;
   readonly selectors?: () => readonly LabelSelector[];
@@ -71,7 +71,7 @@ export const latencyMetrics = (types: readonly TypeMetrics[]): string[] => [
 ];
 
 /** Returns the metrics of these endpoint types that are aggregated by location. */
-export function placeMetrics(types: readonly TypeMetrics[]): string[] {
+export function locationMetrics(types: readonly TypeMetrics[]): string[] {
   const names = new Set(latencyMetrics(types));
   for (const { metrics } of types) {
     for (const { name, kind, unit } of metrics) if (unit === 'mos' || (kind === 'rate' && name.endsWith('_lost'))) names.add(name);
@@ -79,12 +79,12 @@ export function placeMetrics(types: readonly TypeMetrics[]): string[] {
   return [...names];
 }
 
-export type PlaceLatency = Infer<typeof placeLatencySchema>;
+export type LocationLatency = Infer<typeof locationLatencySchema>;
 
 /** Returns the latencies for the live dashboard. Labels with the same value on all nodes are omitted. */
-export function placeLatencies(places: Places, metrics: readonly string[]): PlaceLatency[] {
-  return PLACE_LABELS.flatMap((label) => {
-    const folds = [...places.values()].filter((fold) => fold.label === label);
+export function locationLatencies(locations: LocationAggregates, metrics: readonly string[]): LocationLatency[] {
+  return LOCATION_LABELS.flatMap((label) => {
+    const folds = [...locations.values()].filter((fold) => fold.label === label);
     if (folds.length < 2) return [];
     return folds.flatMap(({ value, metrics: known }) =>
       metrics.flatMap((metric) => {
@@ -98,22 +98,22 @@ export function placeLatencies(places: Places, metrics: readonly string[]): Plac
   });
 }
 
-function placeOf(places: Places, label: PlaceLabel, value: string): PlaceFold {
+function getOrCreateLocation(locations: LocationAggregates, label: LocationLabel, value: string): LocationAggregate {
   const key = `${label} ${value}`;
-  const found = places.get(key);
+  const found = locations.get(key);
   if (found !== undefined) return found;
-  const values = [...places.values()].filter((place) => place.label === label).length;
-  if (value !== OTHER && values >= VALUES_MAX - 1) return placeOf(places, label, OTHER);
+  const values = [...locations.values()].filter((location) => location.label === label).length;
+  if (value !== OTHER_LOCATION && values >= VALUES_MAX - 1) return getOrCreateLocation(locations, label, OTHER_LOCATION);
   const counts = { started: 0, finished: 0, failed: 0, errorsTarget: 0, errorsGenerator: 0, windows: 0, windowsTainted: 0 };
-  const made: PlaceFold = { label, value, ...counts, metrics: new Map() };
-  places.set(key, made);
+  const made: LocationAggregate = { label, value, ...counts, metrics: new Map() };
+  locations.set(key, made);
   return made;
 }
 
-function addSeries(place: PlaceFold, { metric, data }: Series): void {
-  const fold = place.metrics.get(metric) ?? newFold(data.kind);
+function addSeries(location: LocationAggregate, { metric, data }: Series): void {
+  const fold = location.metrics.get(metric) ?? createMetricAggregate(data.kind);
   if (fold === null) return;
-  place.metrics.set(metric, fold);
+  location.metrics.set(metric, fold);
   if (fold.kind === 'trend' && data.kind === 'trend') mergeEncoded(fold.histogram, data.histogram, data);
   else if (fold.kind === 'rate' && data.kind === 'rate') {
     fold.pass += data.pass;
@@ -121,35 +121,35 @@ function addSeries(place: PlaceFold, { metric, data }: Series): void {
   }
 }
 
-function newFold(kind: Series['data']['kind']): MetricFold | null {
+function createMetricAggregate(kind: Series['data']['kind']): MetricAggregate | null {
   if (kind === 'trend') return { kind, histogram: createHistogram() };
   return kind === 'rate' ? { kind, pass: 0, total: 0 } : null;
 }
 
 /** Adds a window to its node's locations. `counts` selects the groups whose data in this window is valid (P3). */
-export function addToPlaces(
-  places: Places,
-  rules: PlaceRules,
+export function addToLocations(
+  locations: LocationAggregates,
+  rules: LocationRules,
   node: NodeId,
   window: Window,
   load: readonly GroupLoad[],
   counts: (group: string | undefined) => boolean,
 ): void {
   const labels = rules.labelsOf(node);
-  for (const label of PLACE_LABELS) {
-    const place = placeOf(places, label, labels[label] ?? NO_LABEL);
-    place.windows += 1;
-    if (window.health.tainted.length > 0) place.windowsTainted += 1;
+  for (const label of LOCATION_LABELS) {
+    const location = getOrCreateLocation(locations, label, labels[label] ?? NO_LABEL);
+    location.windows += 1;
+    if (window.health.tainted.length > 0) location.windowsTainted += 1;
     for (const { started, finished, failed } of load) {
-      place.started += started;
-      place.finished += finished;
-      place.failed += failed;
+      location.started += started;
+      location.finished += finished;
+      location.failed += failed;
     }
     for (const { side, group, count } of window.errors) {
       if (!counts(group)) continue;
-      if (side === 'target') place.errorsTarget += count;
-      else place.errorsGenerator += count;
+      if (side === 'target') location.errorsTarget += count;
+      else location.errorsGenerator += count;
     }
-    for (const series of window.series) if (rules.isKept(series.metric) && counts(series.tags.group)) addSeries(place, series);
+    for (const series of window.series) if (rules.isKept(series.metric) && counts(series.tags.group)) addSeries(location, series);
   }
 }

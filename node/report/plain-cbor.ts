@@ -7,9 +7,9 @@ import { decode, encode } from '@ipld/dag-cbor';
 const MAJOR = { whole: 0, negative: 1, bytes: 2, text: 3, list: 4 } as const;
 const FLOAT_64 = 0xfb;
 /** Additional information below this value is the argument itself. From this value on, 1, 2, 4 or 8 argument bytes follow. */
-const FOLLOWS = 24;
+const ONE_BYTE_ARGUMENT = 24;
 /** The smallest canonical argument for 1, 2, 4 and 8 following bytes. */
-const ARGUMENT_MIN = [FOLLOWS, 2 ** 8, 2 ** 16, 2 ** 32];
+const ARGUMENT_MIN = [ONE_BYTE_ARGUMENT, 2 ** 8, 2 ** 16, 2 ** 32];
 const DEPTH_MAX = 8;
 const TEXT_BYTES_MAX = 512;
 
@@ -37,9 +37,9 @@ interface Cursor {
 // Each reader returns undefined for input outside the supported subset.
 
 function readArgument(cursor: Cursor, short: number): number | undefined {
-  if (short < FOLLOWS) return short;
-  const least = ARGUMENT_MIN[short - FOLLOWS];
-  const end = cursor.at + (1 << (short - FOLLOWS));
+  if (short < ONE_BYTE_ARGUMENT) return short;
+  const least = ARGUMENT_MIN[short - ONE_BYTE_ARGUMENT];
+  const end = cursor.at + (1 << (short - ONE_BYTE_ARGUMENT));
   if (least === undefined || end > cursor.bytes.length) return undefined;
   let value = 0;
   while (cursor.at < end) value = value * 256 + cursor.bytes[cursor.at++]!;
@@ -74,15 +74,15 @@ function textAt(bytes: Uint8Array, from: number, length: number): string | undef
 /** Returns the end of a string shorter than 256 bytes that starts at `at`, or -1 for any other item. */
 function shortTextEnd(bytes: Uint8Array, at: number): number {
   const short = (bytes[at] ?? 0) - (MAJOR.text << 5);
-  if (short < 0 || short > FOLLOWS) return -1;
-  return short < FOLLOWS ? at + 1 + short : at + 2 + (bytes[at + 1] ?? 0);
+  if (short < 0 || short > ONE_BYTE_ARGUMENT) return -1;
+  return short < ONE_BYTE_ARGUMENT ? at + 1 + short : at + 2 + (bytes[at + 1] ?? 0);
 }
 
 /** Returns the end of a label that starts at the cursor, or -1 if there is none. */
 function labelEnd({ bytes, at }: Cursor): number {
   const listAt = shortTextEnd(bytes, at);
   const count = listAt < 0 ? -1 : (bytes[listAt] ?? 0) - (MAJOR.list << 5);
-  if (count < 0 || count >= FOLLOWS) return -1;
+  if (count < 0 || count >= ONE_BYTE_ARGUMENT) return -1;
   let end = listAt + 1;
   for (let index = 0; index < count && end > 0; index++) end = shortTextEnd(bytes, end);
   return end <= bytes.length ? end : -1;
@@ -164,7 +164,7 @@ const HEAD_BYTES_MAX = 9;
 function writeHead(at: number, major: number, argument: number): number {
   let size = -1;
   while (argument >= (ARGUMENT_MIN[size + 1] ?? Number.POSITIVE_INFINITY)) size += 1;
-  output[at] = (major << 5) | (size < 0 ? argument : FOLLOWS + size);
+  output[at] = (major << 5) | (size < 0 ? argument : ONE_BYTE_ARGUMENT + size);
   const end = at + 1 + (size < 0 ? 0 : 1 << size);
   for (let index = end - 1, rest = argument; index > at; index--, rest = Math.floor(rest / 256)) output[index] = rest % 256;
   return end;

@@ -1,11 +1,11 @@
 // Media and streaming quality over the last seconds, by endpoint type, for the live view.
 
 import type { Aggregate } from './aggregate.ts';
-import { recent } from './aggregate-read.ts';
-import { createHistogram, merge } from './histogram.ts';
+import { readRecent } from './aggregate-read.ts';
+import { createHistogram, mergeHistograms } from './histogram.ts';
 import { isQualityMetric, qualityValues } from './quality-metrics.ts';
 import type { MetricDeclaration, TypeMetrics } from './stats-types.ts';
-import { valuesOf } from './summary-metrics.ts';
+import { metricValuesOf } from './summary-metrics.ts';
 import { type MetricValues, RECENT_S, type TypeQuality } from './summary-types.ts';
 
 function recentValues(aggregate: Aggregate, { name, kind }: MetricDeclaration, groups: readonly string[]): MetricValues | null {
@@ -13,12 +13,12 @@ function recentValues(aggregate: Aggregate, { name, kind }: MetricDeclaration, g
   let pass = 0;
   let total = 0;
   for (const group of groups) {
-    const samples = recent(aggregate, name, group, RECENT_S);
-    merge(histogram, samples.histogram);
+    const samples = readRecent(aggregate, name, group, RECENT_S);
+    mergeHistograms(histogram, samples.histogram);
     pass += samples.pass;
     total += samples.count;
   }
-  return valuesOf(kind === 'trend' ? { kind, histogram } : { kind: 'rate', pass, total }, RECENT_S * 1000, true);
+  return metricValuesOf(kind === 'trend' ? { kind, histogram } : { kind: 'rate', pass, total }, RECENT_S * 1000, true);
 }
 
 /** Types without quality samples in the last RECENT_S seconds are left out. */

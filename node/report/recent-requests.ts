@@ -2,18 +2,26 @@
 // because storing it for a whole run would be expensive. Tracking starts when a dashboard first needs it, and is
 // limited to ROWS_MAX requests of SLOTS seconds each; further requests are combined.
 
-import { mergeEncoded, reset, valueAtPercentile } from './histogram.ts';
-import { addSums, createTally, mergeTally, type RequestRules, type RequestTally, requestCount, requestName } from './request-tally.ts';
+import { mergeEncoded, resetHistogram, valueAtPercentile } from './histogram.ts';
+import {
+  addSums,
+  createRequestTally,
+  mergeRequestTally,
+  type RequestRules,
+  type RequestTally,
+  requestCount,
+  requestName,
+} from './request-tally.ts';
 import type { Series } from './stats-types.ts';
-import type { BoardView } from './summary-types.ts';
+import type { DashboardView } from './summary-types.ts';
 
 /** Each request takes up to 10 kB per stored second. */
 const ROWS_MAX = 100;
 /** A power of two that exceeds the number of seconds that the dashboard covers. */
 const SLOTS = 16;
-const SHOWN = 20;
+const SHOWN_MAX = 20;
 
-export type BoardRequest = NonNullable<BoardView['requests']>[number];
+export type DashboardRequest = NonNullable<DashboardView['requests']>[number];
 
 interface Slot {
   second: number;
@@ -36,7 +44,7 @@ export interface RecentRequests {
 }
 
 /** Starts tracking after the newest window received so far, which began at `newestStartMs`. */
-export const followRequests = (rules: RequestRules, newestStartMs: number): RecentRequests => ({
+export const trackRecentRequests = (rules: RequestRules, newestStartMs: number): RecentRequests => ({
   rules,
   rows: new Map(),
   fromSecond: Math.floor(newestStartMs / 1000) + 1,
@@ -57,14 +65,14 @@ function rowOf(recent: RecentRequests, type: string, name: string): RecentRow {
 function tallyAt(row: RecentRow, second: number): RequestTally | null {
   const found = row.slots[second % SLOTS];
   if (found === undefined) {
-    const made: Slot = { second, tally: createTally() };
+    const made: Slot = { second, tally: createRequestTally() };
     row.slots[second % SLOTS] = made;
     return made.tally;
   }
   if (found.second > second) return null;
   if (found.second < second) {
     found.second = second;
-    reset(found.tally.latency);
+    resetHistogram(found.tally.latency);
     Object.assign(found.tally, { counted: 0, judged: 0, failed: 0 });
   }
   return found.tally;
@@ -84,16 +92,16 @@ export function addRecent(recent: RecentRequests, startMs: number, { metric, tag
   }
 }
 
-export interface RecentStretch {
+export interface RecentInterval {
   readonly lastSecond: number;
   readonly spanS: number;
   /** Start of the load, usually within a second. Null if unknown. */
   readonly beganS: number | null;
 }
 
-export type BoardTotal = Omit<BoardRequest, 'name' | 'type'>;
+export type DashboardTotal = Omit<DashboardRequest, 'name' | 'type'>;
 
-const ratesOf = (tally: RequestTally, count: number, seconds: number): BoardTotal => ({
+const ratesOf = (tally: RequestTally, count: number, seconds: number): DashboardTotal => ({
   ratePerS: count / seconds,
   failedPerS: tally.failed / seconds,
   p95Ms: tally.latency.count === 0 ? null : valueAtPercentile(tally.latency, 95),
@@ -105,25 +113,25 @@ const ratesOf = (tally: RequestTally, count: number, seconds: number): BoardTota
  */
 export function recentRequests(
   { rows, fromSecond }: RecentRequests,
-  { lastSecond, spanS, beganS }: RecentStretch,
-): { readonly requests: readonly BoardRequest[]; readonly total: BoardTotal } | null {
+  { lastSecond, spanS, beganS }: RecentInterval,
+): { readonly requests: readonly DashboardRequest[]; readonly total: DashboardTotal } | null {
   const firstSecond = Math.max(lastSecond - spanS + 1, fromSecond);
   const seconds = lastSecond + 1 - Math.max(firstSecond, beganS ?? firstSecond);
   if (seconds < 1) return null;
-  const requests: BoardRequest[] = [];
-  const all = createTally();
+  const requests: DashboardRequest[] = [];
+  const all = createRequestTally();
   let allCount = 0;
   const sorted = [...rows].sort(([leftKey, left], [rightKey, right]) => right.seen - left.seen || (leftKey < rightKey ? -1 : 1));
   for (const [, { type, name, slots }] of sorted) {
-    const sum = createTally();
+    const sum = createRequestTally();
     for (const slot of slots)
-      if (slot !== undefined && slot.second >= firstSecond && slot.second <= lastSecond) mergeTally(sum, slot.tally);
+      if (slot !== undefined && slot.second >= firstSecond && slot.second <= lastSecond) mergeRequestTally(sum, slot.tally);
     const count = requestCount(sum.latency.count, sum);
     if (count === 0) continue;
-    mergeTally(all, sum);
+    mergeRequestTally(all, sum);
     allCount += count;
     requests.push({ name, type, ...ratesOf(sum, count, seconds) });
   }
-  const shown = new Set(requests.toSorted((left, right) => Number(right.failedPerS > 0) - Number(left.failedPerS > 0)).slice(0, SHOWN));
+  const shown = new Set(requests.toSorted((left, right) => Number(right.failedPerS > 0) - Number(left.failedPerS > 0)).slice(0, SHOWN_MAX));
   return allCount === 0 ? null : { requests: requests.filter((request) => shown.has(request)), total: ratesOf(all, allCount, seconds) };
 }

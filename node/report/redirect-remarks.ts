@@ -3,44 +3,46 @@
 // redirect's destination.
 
 import type { Aggregate } from './aggregate.ts';
-import { select } from './aggregate-read.ts';
+import { selectMetric } from './aggregate-read.ts';
 
 /** Counter of redirected requests, by `name` and destination (`to`). */
 export const REDIRECTED = 'http_reqs_redirected';
 /** All requests, by `name` and `status`. */
 const REQUESTS = 'http_reqs';
-const SHARE_MIN = 0.01;
+const FRACTION_MIN = 0.01;
 
 const LOGIN =
   /(?<![a-z])(log|sign)[-_]?(in|on)(?![a-z])|(?<![a-z])(sso|oauth2?|authorize|authenticate)(?![a-z])|\/auth(?![a-z])|session\/new/i;
 export const isLoginPage = (url: string): boolean => LOGIN.test(url.replace(/[?#].*$/s, ''));
 
-export function valuesOf(aggregate: Aggregate, metric: string, tag: string, wanted: Readonly<Record<string, string>>): string[] {
+export function tagValuesOf(aggregate: Aggregate, metric: string, tag: string, wanted: Readonly<Record<string, string>>): string[] {
   const series = [...aggregate.series.values()].filter(
     ({ metric: own, tags }) => own === metric && Object.entries(wanted).every(([name, value]) => tags[name] === value),
   );
   return [...new Set(series.flatMap(({ tags }) => tags[tag] ?? []))];
 }
 
-export function redirectRemarks(aggregate: Aggregate, group: string): string[] {
+export function redirectNotes(aggregate: Aggregate, group: string): string[] {
   const countOf = (metric: string, tags: Readonly<Record<string, string>>): number => {
-    const found = select(aggregate, metric, { group, ...tags });
+    const found = selectMetric(aggregate, metric, { group, ...tags });
     return found?.kind === 'counter' ? found.sum : 0;
   };
-  const names = valuesOf(aggregate, REQUESTS, 'name', { group });
+  const names = tagValuesOf(aggregate, REQUESTS, 'name', { group });
   // A journey that logs in requests the login page on purpose.
   const logsIn = names.some(isLoginPage);
   return names.flatMap((name) => {
     const answered = countOf(REQUESTS, { name }) - countOf(REQUESTS, { name, status: '3xx' });
-    const places = valuesOf(aggregate, REDIRECTED, 'to', { group, name })
+    const destinations = tagValuesOf(aggregate, REDIRECTED, 'to', { group, name })
       .map((to) => ({ to, count: countOf(REDIRECTED, { name, to }) }))
-      .filter(({ count }) => count > SHARE_MIN * answered)
+      .filter(({ count }) => count > FRACTION_MIN * answered)
       .sort((one, other) => other.count - one.count);
-    const login = logsIn ? undefined : places.find(({ to }) => isLoginPage(to));
-    const place = login ?? (names.length === 1 ? places[0] : undefined);
-    if (place === undefined) return [];
+    const login = logsIn ? undefined : destinations.find(({ to }) => isLoginPage(to));
+    const destination = login ?? (names.length === 1 ? destinations[0] : undefined);
+    if (destination === undefined) return [];
     const isAll =
-      names.length === 1 ? `${name} redirects to ${place.to}, and the metrics describe that page` : `${name} redirects to ${place.to}`;
+      names.length === 1
+        ? `${name} redirects to ${destination.to}, and the metrics describe that page`
+        : `${name} redirects to ${destination.to}`;
     return [
       `${isAll}${login === undefined ? '' : ', which looks like a login page: the endpoints were probably not logged in'} (${group})`,
     ];

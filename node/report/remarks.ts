@@ -3,58 +3,58 @@
 // caused a different page to be measured.
 
 import type { Aggregate } from './aggregate.ts';
-import { select } from './aggregate-read.ts';
-import { audienceRemarks } from './audience-remarks.ts';
+import { selectMetric } from './aggregate-read.ts';
+import { audienceNotes } from './audience-remarks.ts';
 import { METRIC } from './builtin-metrics.ts';
-import { redirectRemarks, valuesOf } from './redirect-remarks.ts';
+import { redirectNotes, tagValuesOf } from './redirect-remarks.ts';
 import type { TypeMetrics } from './stats-types.ts';
 import type { GroupFacts } from './summary-facts.ts';
 import type { Threshold } from './threshold-syntax.ts';
 import { formatCount, formatPercent } from './units.ts';
 
-const SHARE_MIN = 0.01;
+const FRACTION_MIN = 0.01;
 
 /** For `h323`, the kinds also show what calls were missing, such as video. The summary has only their sum. */
-function unexpectedRemarks(aggregate: Aggregate, group: string): string[] {
+function unexpectedNotes(aggregate: Aggregate, group: string): string[] {
   const metric = 'h323_unexpected';
-  const kinds = valuesOf(aggregate, metric, 'kind', { group })
+  const kinds = tagValuesOf(aggregate, metric, 'kind', { group })
     .sort()
     .flatMap((kind) => {
-      const found = select(aggregate, metric, { group, kind });
+      const found = selectMetric(aggregate, metric, { group, kind });
       return found?.kind === 'counter' ? `${kind} ${formatCount(found.sum)}` : [];
     });
   return kinds.length === 0 ? [] : [`${metric}: ${kinds.join(', ')} (${group})`];
 }
 
-export function remarksOf(
+export function runNotesOf(
   aggregate: Aggregate,
   groups: readonly Pick<GroupFacts, 'group' | 'type'>[],
   types: readonly TypeMetrics[],
   thresholds: readonly Pick<Threshold, 'metric'>[],
 ): string[] {
-  const areChecksJudged = thresholds.some(({ metric }) => metric === METRIC.checks);
+  const hasChecksThreshold = thresholds.some(({ metric }) => metric === METRIC.checks);
   return groups.flatMap(({ group, type }) => {
-    const checks = select(aggregate, METRIC.checks, { group });
-    const unheld = checks?.kind === 'rate' && !areChecksJudged ? (checks.total - checks.pass) / Math.max(1, checks.total) : 0;
+    const checks = selectMetric(aggregate, METRIC.checks, { group });
+    const failedFraction = checks?.kind === 'rate' && !hasChecksThreshold ? (checks.total - checks.pass) / Math.max(1, checks.total) : 0;
     const sum = (metric: string): number => {
-      const found = select(aggregate, metric, { group });
+      const found = selectMetric(aggregate, metric, { group });
       return found?.kind === 'counter' ? found.sum : 0;
     };
     const metrics = types.find((one) => one.type === type)?.metrics ?? [];
     const ofType = metrics.flatMap(({ name, remark }) => {
       if (remark === undefined) return [];
-      const share = sum(name) / Math.max(1, sum(remark.of));
-      const [reason] = valuesOf(aggregate, name, 'reason', { group }).sort();
+      const fraction = sum(name) / Math.max(1, sum(remark.of));
+      const [reason] = tagValuesOf(aggregate, name, 'reason', { group }).sort();
       const text = reason === undefined ? remark.text : `${remark.text}: ${reason}`;
-      return share > SHARE_MIN ? [`${formatPercent(share)} of the ${text} (${group})`] : [];
+      return fraction > FRACTION_MIN ? [`${formatPercent(fraction)} of the ${text} (${group})`] : [];
     });
-    const ofChecks = `${formatPercent(unheld)} of the checks failed, but no threshold covers them (${group})`;
+    const ofChecks = `${formatPercent(failedFraction)} of the checks failed, but no threshold covers them (${group})`;
     return [
-      ...redirectRemarks(aggregate, group),
-      ...audienceRemarks(aggregate, group),
-      ...(unheld > 0 ? [ofChecks] : []),
+      ...redirectNotes(aggregate, group),
+      ...audienceNotes(aggregate, group),
+      ...(failedFraction > 0 ? [ofChecks] : []),
       ...ofType,
-      ...unexpectedRemarks(aggregate, group),
+      ...unexpectedNotes(aggregate, group),
     ];
   });
 }

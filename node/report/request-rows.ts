@@ -3,7 +3,7 @@
 // remaining requests are combined into one row, whose percentiles also come from merged histograms.
 
 import type { Aggregate } from './aggregate.ts';
-import { createHistogram, type Histogram, merge, UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
+import { createHistogram, type Histogram, mergeHistograms, UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
 import { addSums, type RequestRule, type RequestSums, requestCount, requestName, requestRules } from './request-tally.ts';
 import type { TypeMetrics } from './stats-types.ts';
 import type { RequestSummary, RequestsSummary } from './summary-types.ts';
@@ -13,7 +13,7 @@ import { plural } from './units.ts';
 export const REQUESTS_MAX = 50;
 
 /** One request of one group, or a combination of several in which `count` and `failed` are summed. */
-interface Found {
+interface RequestTotals {
   readonly name: string;
   readonly type: string;
   readonly group: string | null;
@@ -23,26 +23,26 @@ interface Found {
   readonly latencies: readonly Histogram[];
 }
 
-interface Gathering extends RequestSums {
+interface RowAccumulator extends RequestSums {
   readonly rule: RequestRule;
   readonly name: string;
   readonly group: string;
   readonly latencies: Histogram[];
 }
 
-function gather(aggregate: Aggregate, types: readonly TypeMetrics[]): Found[] {
+function collectRows(aggregate: Aggregate, types: readonly TypeMetrics[]): RequestTotals[] {
   const rules = requestRules(types);
-  const found = new Map<string, Gathering>();
-  for (const fold of aggregate.series.values()) {
-    for (const rule of rules.get(fold.metric) ?? []) {
-      const name = requestName(rule, fold.tags);
-      if (name === null || fold.kind === 'gauge') continue;
-      const group = fold.tags.group ?? '';
+  const found = new Map<string, RowAccumulator>();
+  for (const series of aggregate.series.values()) {
+    for (const rule of rules.get(series.metric) ?? []) {
+      const name = requestName(rule, series.tags);
+      if (name === null || series.kind === 'gauge') continue;
+      const group = series.tags.group ?? '';
       const key = `${rule.type}\u001f${name}\u001f${group}`;
       const row = found.get(key) ?? { rule, name, group, latencies: [], counted: 0, judged: 0, failed: 0 };
       found.set(key, row);
-      if (fold.kind !== 'trend') addSums(row, rule.part, fold);
-      else if (rule.part === 'latency') row.latencies.push(fold.histogram);
+      if (series.kind !== 'trend') addSums(row, rule.part, series);
+      else if (rule.part === 'latency') row.latencies.push(series.histogram);
     }
   }
   return [...found.values()].map((row) => {
@@ -54,7 +54,7 @@ function gather(aggregate: Aggregate, types: readonly TypeMetrics[]): Found[] {
   });
 }
 
-const together = (rows: readonly Found[], as: Pick<Found, 'name' | 'type' | 'group'>): Found => ({
+const combineRows = (rows: readonly RequestTotals[], as: Pick<RequestTotals, 'name' | 'type' | 'group'>): RequestTotals => ({
   ...as,
   count: rows.reduce((sum, { count }) => sum + count, 0),
   judged: rows.reduce((sum, { judged }) => sum + judged, 0),
@@ -62,21 +62,21 @@ const together = (rows: readonly Found[], as: Pick<Found, 'name' | 'type' | 'gro
   latencies: rows.flatMap(({ latencies }) => latencies),
 });
 
-const keyOf = ({ type, name, group }: Found): string => `${type}\u001f${name}\u001f${group}`;
-const inOrder = (left: Found, right: Found): number =>
+const keyOf = ({ type, name, group }: RequestTotals): string => `${type}\u001f${name}\u001f${group}`;
+const compareRows = (left: RequestTotals, right: RequestTotals): number =>
   right.failed - left.failed || right.count - left.count || (keyOf(left) < keyOf(right) ? -1 : 1);
 
 /** Keeps the first rows and combines all others into one. */
-function bounded(rows: readonly Found[], group: string | null): Found[] {
-  const sorted = [...rows].sort(inOrder);
+function limitRows(rows: readonly RequestTotals[], group: string | null): RequestTotals[] {
+  const sorted = [...rows].sort(compareRows);
   const others = sorted.slice(REQUESTS_MAX);
   if (others.length === 0) return sorted;
-  return [...sorted.slice(0, REQUESTS_MAX), together(others, { name: plural(others.length, 'other'), type: '', group })];
+  return [...sorted.slice(0, REQUESTS_MAX), combineRows(others, { name: plural(others.length, 'other'), type: '', group })];
 }
 
-function summaryOf({ name, type, group, count, judged, failed, latencies }: Found, durationMs: number): RequestSummary {
+function summaryOf({ name, type, group, count, judged, failed, latencies }: RequestTotals, durationMs: number): RequestSummary {
   const histogram = createHistogram();
-  for (const latency of latencies) merge(histogram, latency);
+  for (const latency of latencies) mergeHistograms(histogram, latency);
   const at = (percentile: number): number | null => (histogram.count === 0 ? null : valueAtPercentile(histogram, percentile));
   return {
     name,
@@ -95,8 +95,8 @@ function summaryOf({ name, type, group, count, judged, failed, latencies }: Foun
 
 /** Returns null if there were no requests. */
 export function requestsOf(aggregate: Aggregate, types: readonly TypeMetrics[], durationMs: number): RequestsSummary | null {
-  const requests = new Map<string, Found[]>();
-  for (const row of gather(aggregate, types)) {
+  const requests = new Map<string, RequestTotals[]>();
+  for (const row of collectRows(aggregate, types)) {
     if (row.count === 0) continue;
     const key = `${row.type}\u001f${row.name}`;
     const known = requests.get(key);
@@ -104,11 +104,11 @@ export function requestsOf(aggregate: Aggregate, types: readonly TypeMetrics[], 
     else known.push(row);
   }
   if (requests.size === 0) return null;
-  const whole = [...requests.values()].map((rows) => together(rows, { name: rows[0]!.name, type: rows[0]!.type, group: null }));
+  const whole = [...requests.values()].map((rows) => combineRows(rows, { name: rows[0]!.name, type: rows[0]!.type, group: null }));
   const byGroup = [...requests.values()].flatMap((rows) => (rows.length > 1 ? rows : []));
   return {
-    rows: [...bounded(whole, null), ...bounded(byGroup, 'others')].map((row) => summaryOf(row, durationMs)),
+    rows: [...limitRows(whole, null), ...limitRows(byGroup, 'others')].map((row) => summaryOf(row, durationMs)),
     leftOut: Math.max(0, whole.length - REQUESTS_MAX),
-    total: summaryOf(together(whole, { name: 'all', type: '', group: null }), durationMs),
+    total: summaryOf(combineRows(whole, { name: 'all', type: '', group: null }), durationMs),
   };
 }

@@ -1,7 +1,7 @@
 // Maps a series to its row in the per-request table and computes what it adds to that row. Endpoint types define the
 // mapping with their metrics (`requests` in a MetricDeclaration). The summary and the live dashboard share this code.
 
-import { createHistogram, type Histogram, merge } from './histogram.ts';
+import { createHistogram, type Histogram, mergeHistograms } from './histogram.ts';
 import type { RequestRows, Tags, TypeMetrics } from './stats-types.ts';
 
 /** The role of one metric in one kind of row. */
@@ -27,8 +27,8 @@ export function requestRules(types: readonly TypeMetrics[]): RequestRules {
       // Groups and types may share a metric (`viewer` has the metrics of `hls`). Its requests are counted once, for the
       // first type.
       if (rules.get(metric)?.some(({ part }) => part === 'latency')) continue;
-      const isEachJudged = metrics.some(({ name, kind }) => name === rows.failed && kind === 'counter');
-      const all = { type, rows, isEachJudged };
+      const hasAllOutcomes = metrics.some(({ name, kind }) => name === rows.failed && kind === 'counter');
+      const all = { type, rows, isEachJudged: hasAllOutcomes };
       add(metric, { ...all, part: 'latency' });
       add(rows.count, { ...all, part: 'count' });
       add(rows.failed, { ...all, part: 'failed' });
@@ -56,7 +56,7 @@ export interface RequestTally extends RequestSums {
   readonly latency: Histogram;
 }
 
-export const createTally = (): RequestTally => ({ latency: createHistogram(), counted: 0, judged: 0, failed: 0 });
+export const createRequestTally = (): RequestTally => ({ latency: createHistogram(), counted: 0, judged: 0, failed: 0 });
 
 /** A series that is not a latency. */
 export type SumSeries =
@@ -73,8 +73,8 @@ export function addSums(sums: RequestSums, part: RequestRule['part'], series: Su
   sums.failed += part === 'passed' ? series.total - series.pass : series.pass;
 }
 
-export function mergeTally(into: RequestTally, from: RequestTally): void {
-  merge(into.latency, from.latency);
+export function mergeRequestTally(into: RequestTally, from: RequestTally): void {
+  mergeHistograms(into.latency, from.latency);
   into.counted += from.counted;
   into.judged += from.judged;
   into.failed += from.failed;

@@ -2,7 +2,7 @@
 // order never matters.
 
 import { unreachable } from '../base/assert.ts';
-import { createHistogram, encode, extremesOf, mergeEncoded } from './histogram.ts';
+import { createHistogram, encodeHistogram, extremesOf, mergeEncoded } from './histogram.ts';
 import type { SeriesData, Tags } from './stats-types.ts';
 
 /** The tags that samples get once a worker or the aggregate has reached its series limit. */
@@ -19,7 +19,7 @@ export function seriesKey(metric: string, tags: Tags): string {
 const KEYS_MAX = 20_000;
 
 /** Memoizes `make` so that it returns the same string instance. A new string must be flattened and hashed before a map can look it up. */
-export function rememberedKeys<First>(make: (first: First, second: string) => string): typeof make {
+export function memoizeKeys<First>(make: (first: First, second: string) => string): typeof make {
   const known = new Map<First, Map<string, string>>();
   let count = 0;
   return (first, second) => {
@@ -62,7 +62,7 @@ export function mergeData(left: SeriesData, right: SeriesData): SeriesData | nul
       const histogram = createHistogram();
       mergeEncoded(histogram, left.histogram, left);
       mergeEncoded(histogram, right.histogram, right);
-      return { kind: 'trend', histogram: encode(histogram), ...extremesOf(histogram) };
+      return { kind: 'trend', histogram: encodeHistogram(histogram), ...extremesOf(histogram) };
     }
     case 'counter':
       return right.kind === 'counter' ? { kind: 'counter', sum: left.sum + right.sum } : null;

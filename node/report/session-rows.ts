@@ -36,8 +36,8 @@ export interface MeetingBits {
  * Audio: the MOS at which "many users are dissatisfied" (ITU-T G.107, Annex B). Video: a score that low-resolution or
  * low-frame-rate video stays above as long as it flows.
  */
-export const POOR_BELOW = { audio: 3.6, video: 2.5 } as const;
-export type ScoredMedia = keyof typeof POOR_BELOW;
+export const POOR_SCORE_BELOW = { audio: 3.6, video: 2.5 } as const;
+export type ScoredMedia = keyof typeof POOR_SCORE_BELOW;
 
 /** The score of one stream in one interval. */
 export interface MeetingScore {
@@ -46,7 +46,7 @@ export interface MeetingScore {
   readonly score: number;
 }
 
-export const joinMeetings = (left: MeetingBits | undefined, right: MeetingBits): MeetingBits =>
+export const mergeMeetingBits = (left: MeetingBits | undefined, right: MeetingBits): MeetingBits =>
   left === undefined ? right : { held: left.held | right.held, hit: left.hit | right.hit, poor: left.poor | right.poor };
 
 /** Meetings per row. Their bits must fit into a tag as hexadecimal digits. */
@@ -107,7 +107,7 @@ export const isQuietMeetingRow = ({ metric, tags }: Series): boolean =>
   metric === SESSION_ROW.meetings && tags.hit === '0' && tags.poor === undefined && HEX_BLOCK.test(tags.held ?? '');
 
 /** Merges `rows`, which must all be quiet, into one row per group and block. */
-export function joinQuietMeetingRows(rows: readonly Series[]): Series[] {
+export function mergeQuietMeetingRows(rows: readonly Series[]): Series[] {
   return [...Map.groupBy(rows, ({ tags }) => `${tags.block} ${tags.group}`).values()].map((same) => {
     const held = same.reduce((bits, { tags }) => bits | BigInt(`0x${tags.held}`), 0n);
     return { ...same[0]!, tags: { ...same[0]!.tags, held: held.toString(16) } };

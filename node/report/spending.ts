@@ -30,18 +30,18 @@ export const GB_BYTES = 1e9;
 /** A reading this much older than the newest one is from a node that left or was lost, whose instance shuts down too. */
 const STALE_MS = 5000;
 
-export interface Sent {
+export interface OutboundTraffic {
   readonly bytes: number;
   /** Bytes sent in the last `spanMs`. */
-  readonly bytesLately: number;
+  readonly recentBytes: number;
   readonly spanMs: number;
 }
 
 /** Returns this node's cost gauges for its next window. */
-export function spendingSeries({ usdPerHour, usdPerGB, paidSinceWallMs }: MachinePrice, wallMs: number, sent: Sent): Series[] {
+export function spendingSeries({ usdPerHour, usdPerGB, paidSinceWallMs }: MachinePrice, wallMs: number, sent: OutboundTraffic): Series[] {
   const paidMs = Math.max(BILLED_S_MIN * 1000, wallMs - paidSinceWallMs);
   const usd = (usdPerHour * paidMs) / HOUR_MS + (usdPerGB * sent.bytes) / GB_BYTES;
-  const bytesPerHour = (sent.bytesLately * HOUR_MS) / Math.max(1, sent.spanMs);
+  const bytesPerHour = (sent.recentBytes * HOUR_MS) / Math.max(1, sent.spanMs);
   const level = (metric: string, value: number): Series => ({
     metric,
     tags: {},
@@ -64,11 +64,11 @@ export function spendingOf(aggregate: Aggregate, limitUsd: number | null): Spend
   return { usd: sum(spent), usdPerHour: sum(live), limitUsd, machines: spent.length };
 }
 
-export const withEnd = (spending: Spending, leftMs: number): Spending => ({
+export const withProjectedCost = (spending: Spending, leftMs: number): Spending => ({
   ...spending,
   usdAtEnd: spending.usd + (spending.usdPerHour * leftMs) / HOUR_MS,
 });
 
 /** Returns whether the run must stop now to stay within the cost limit, given a shutdown of `windDownMs` at the current hourly cost. */
-export const mustEndFor = ({ usd, usdPerHour, limitUsd }: Spending, windDownMs: number): boolean =>
+export const mustStopForCost = ({ usd, usdPerHour, limitUsd }: Spending, windDownMs: number): boolean =>
   limitUsd !== null && usd + (usdPerHour * windDownMs) / HOUR_MS >= limitUsd;

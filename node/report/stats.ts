@@ -5,11 +5,19 @@
 
 import { boundedFields, type ErrorFields } from '../base/error-fields.ts';
 import { METRIC } from './builtin-metrics.ts';
-import { createHistogram, encode, extremesOf, type Histogram, record, recordFinely, reset } from './histogram.ts';
+import {
+  createHistogram,
+  encodeHistogram,
+  extremesOf,
+  type Histogram,
+  recordFinely,
+  recordInHistogram,
+  resetHistogram,
+} from './histogram.ts';
 import { OVERFLOW_TAGS, seriesKey } from './series.ts';
 import type { ErrorCount, MetricDeclaration, MetricKind, Recorder, Series, SeriesData, Tags } from './stats-types.ts';
 
-export const STATISTICS_BOUNDS = {
+export const STATISTICS_LIMITS = {
   /**
    * Maximum number of series per worker. A trend takes 2 to 10 kB here and a few hundred bytes in each window, so more
    * would flood the coordinator.
@@ -22,7 +30,7 @@ export const STATISTICS_BOUNDS = {
   exampleLengthMax: 200,
 } as const;
 
-export interface StatisticsBounds {
+export interface StatisticsLimits {
   readonly seriesMax: number;
   readonly overflowSeriesMax: number;
   readonly causesMax: number;
@@ -50,7 +58,7 @@ type Cell =
 type CellOf<K extends MetricKind> = Extract<Cell, { kind: K }>;
 
 interface Store {
-  readonly bounds: StatisticsBounds;
+  readonly limits: StatisticsLimits;
   readonly cells: Map<string, Cell>;
   readonly overflowCells: Map<string, Cell>;
   /** Trends that are not durations, such as ratios and sizes. */
@@ -81,7 +89,7 @@ function resolve(store: Store, kind: MetricKind, metric: string, tags: Tags): { 
   const key = `${kind}:${seriesKey(metric, tags)}`;
   const found = store.cells.get(key);
   if (found !== undefined) return { cell: found, isOverflow: false };
-  if (store.cells.size < store.bounds.seriesMax) {
+  if (store.cells.size < store.limits.seriesMax) {
     const cell = createCell(kind, metric, { ...tags });
     store.cells.set(key, cell);
     return { cell, isOverflow: false };
@@ -89,7 +97,7 @@ function resolve(store: Store, kind: MetricKind, metric: string, tags: Tags): { 
   const overflowTags: Tags = tags.group === undefined ? OVERFLOW_TAGS : { group: tags.group, ...OVERFLOW_TAGS };
   const overflowKey = `${kind}:${seriesKey(metric, overflowTags)}`;
   let cell = store.overflowCells.get(overflowKey) ?? null;
-  if (cell === null && store.overflowCells.size < store.bounds.overflowSeriesMax) {
+  if (cell === null && store.overflowCells.size < store.limits.overflowSeriesMax) {
     cell = createCell(kind, metric, overflowTags);
     store.overflowCells.set(overflowKey, cell);
   }
@@ -98,7 +106,7 @@ function resolve(store: Store, kind: MetricKind, metric: string, tags: Tags): { 
 
 function trendOf(store: Store, metric: string, tags: Tags): { record(value: number): void } {
   const { cell, isOverflow } = resolve(store, 'trend', metric, tags) as { cell: CellOf<'trend'> | null; isOverflow: boolean };
-  const recordValue = store.untimed.has(metric) ? recordFinely : record;
+  const recordValue = store.untimed.has(metric) ? recordFinely : recordInHistogram;
   const add = (value: number): void => {
     if (cell !== null && !recordValue(cell.histogram, value)) cell.outOfRange += 1;
   };
@@ -150,8 +158,8 @@ function take(cell: Cell): SeriesData | null {
   switch (cell.kind) {
     case 'trend': {
       if (cell.histogram.count === 0) return null;
-      const data: SeriesData = { kind: 'trend', histogram: encode(cell.histogram), ...extremesOf(cell.histogram) };
-      reset(cell.histogram);
+      const data: SeriesData = { kind: 'trend', histogram: encodeHistogram(cell.histogram), ...extremesOf(cell.histogram) };
+      resetHistogram(cell.histogram);
       return data;
     }
     case 'counter': {
@@ -185,7 +193,7 @@ function countError(store: Store, side: ErrorCount['side'], group: string, cause
   }
   let key = `${side}:${cause}`;
   let shownCause = cause;
-  if (!causes.has(key) && causes.size >= store.bounds.causesMax) {
+  if (!causes.has(key) && causes.size >= store.limits.causesMax) {
     store.errorsOverflowed += 1;
     shownCause = 'other';
     key = `${side}:other`;
@@ -193,7 +201,7 @@ function countError(store: Store, side: ErrorCount['side'], group: string, cause
   const found = causes.get(key);
   if (found !== undefined) found.count += 1;
   else {
-    const sample = { example: example.slice(0, store.bounds.exampleLengthMax), ...(fields && { fields: boundedFields(fields) }) };
+    const sample = { example: example.slice(0, store.limits.exampleLengthMax), ...(fields && { fields: boundedFields(fields) }) };
     causes.set(key, { side, group, cause: shownCause, count: 1, ...sample });
   }
 }
@@ -212,12 +220,12 @@ function takeAll(store: Store): { series: Series[]; errors: ErrorCount[] } {
     }
   }
   // The recorder's overflow counters bypass the limits, because they report that a limit was reached.
-  const own: [string, number][] = [
+  const overflowCounters: [string, number][] = [
     [METRIC.outOfRange, outOfRange],
     [METRIC.seriesOverflow, store.overflowed],
     [METRIC.errorOverflow, store.errorsOverflowed],
   ];
-  for (const [metric, sum] of own) if (sum > 0) series.push({ metric, tags: {}, data: { kind: 'counter', sum } });
+  for (const [metric, sum] of overflowCounters) if (sum > 0) series.push({ metric, tags: {}, data: { kind: 'counter', sum } });
   store.overflowed = 0;
   store.errorsOverflowed = 0;
   const errors = [...store.errors.values()].flatMap((causes) => [...causes.values()]);
@@ -235,9 +243,9 @@ function recorderOf(store: Store, base: Tags): Recorder {
 }
 
 /** Creates a worker's recorder. Series handles remain valid across snapshots. */
-export function createStatistics(bounds: Partial<StatisticsBounds> = {}): Statistics {
+export function createStatistics(limits: Partial<StatisticsLimits> = {}): Statistics {
   const store: Store = {
-    bounds: { ...STATISTICS_BOUNDS, ...bounds },
+    limits: { ...STATISTICS_LIMITS, ...limits },
     cells: new Map(),
     overflowCells: new Map(),
     untimed: new Set(),

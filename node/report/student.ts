@@ -5,27 +5,27 @@
 export const NORMAL_DEGREES = 1000;
 
 /** Returns the two-tailed p-value of `t`. */
-export function studentTails(t: number, freedom: number): number {
-  const angle = Math.atan(Math.abs(t) / Math.sqrt(freedom));
+export function twoTailedPValue(t: number, degreesOfFreedom: number): number {
+  const angle = Math.atan(Math.abs(t) / Math.sqrt(degreesOfFreedom));
   const cosine = Math.cos(angle);
   let sum = 0;
-  for (let power = freedom % 2, term = cosine ** power; power <= freedom - 2; power += 2) {
+  for (let power = degreesOfFreedom % 2, term = cosine ** power; power <= degreesOfFreedom - 2; power += 2) {
     sum += term;
     term *= (cosine * cosine * (power + 1)) / (power + 2);
   }
   const series = Math.sin(angle) * sum;
-  return Math.max(0, 1 - (freedom % 2 === 0 ? series : (2 / Math.PI) * (angle + series)));
+  return Math.max(0, 1 - (degreesOfFreedom % 2 === 0 ? series : (2 / Math.PI) * (angle + series)));
 }
 
 /**
  * Returns the critical value for the two-tailed significance level `alpha`. The bisection runs on the angle, which is
  * bounded whereas t is not.
  */
-export function studentT(risk: number, freedom: number): number {
+export function criticalT(alpha: number, degreesOfFreedom: number): number {
   let [low, high] = [0, Math.PI / 2];
   while (high - low > 1e-14) {
     const angle = (low + high) / 2;
-    if (studentTails(Math.tan(angle), freedom) > risk) low = angle;
+    if (twoTailedPValue(Math.tan(angle), degreesOfFreedom) > alpha) low = angle;
     else high = angle;
   }
   return Math.tan(low);

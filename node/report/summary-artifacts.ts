@@ -1,7 +1,7 @@
 // Adds the artifact upload status to a finished summary. The last files reach the store only after the swarm has sealed
 // the verdict, so missing artifacts add a note and never change the verdict.
 
-import type { ArtifactsSummary, Reason, Summary } from './summary-types.ts';
+import type { ArtifactsSummary, Summary, VerdictReason } from './summary-types.ts';
 import { plural } from './units.ts';
 
 const CODE = 'artifacts-missing';
@@ -12,7 +12,7 @@ export function withArtifacts(summary: Summary, artifacts: ArtifactsSummary): Su
   return { ...summary, artifacts, verdict: { ...summary.verdict, reasons: reason === null ? others : [...others, reason] } };
 }
 
-function missing({ store, gaps, gapsLeftOut, problem }: ArtifactsSummary): Reason | null {
+function missing({ store, gaps, gapsLeftOut, problem }: ArtifactsSummary): VerdictReason | null {
   if (problem !== null) return { code: CODE, level: 'note', message: `the artifacts in ${store} could not be verified: ${problem}` };
   const count = gaps.length + gapsLeftOut;
   if (count === 0) return null;

@@ -3,12 +3,12 @@
 
 import type { MissingWindows } from '../core/events.ts';
 import type { EndReason, NodeId } from '../core/messages.ts';
-import type { Play } from '../goblin/types.ts';
-import type { NodeLossPolicy, ScaleOrder } from '../plan/plan-types.ts';
+import type { Injection } from '../goblin/types.ts';
+import type { NodeLossPolicy, ScaleCommand } from '../plan/plan-types.ts';
 import type { Aggregate } from './aggregate.ts';
 import type { Note } from './notes.ts';
 import type { Tags, TypeMetrics } from './stats-types.ts';
-import type { ArtifactsSummary, FileSummary, Reason } from './summary-types.ts';
+import type { ArtifactsSummary, FileSummary, VerdictReason } from './summary-types.ts';
 import type { Threshold } from './threshold-syntax.ts';
 
 export interface GroupFacts {
@@ -61,7 +61,7 @@ export interface SummaryFacts {
   readonly end: EndReason;
   readonly endMessage: string;
   /** Set if the run ended as `unplaceable`. */
-  readonly endCause?: Reason['cause'];
+  readonly endCause?: VerdictReason['cause'];
   readonly onNodeLoss: NodeLossPolicy;
   readonly groups: readonly GroupFacts[];
   readonly meetingsPlanned: number;
@@ -82,7 +82,7 @@ export interface SummaryFacts {
   readonly teardownFailures: number;
   readonly faultsNotReverted: number;
   /** Fault injections in time order, with those that never started last. Absent in runs without faults. */
-  readonly plays?: readonly Play[];
+  readonly plays?: readonly Injection[];
   readonly startSkewMsP99: number | null;
   /** Name of the node that made this report without a coordinator. Absent in a report of the whole swarm. */
   readonly madeAloneBy?: string;
@@ -91,7 +91,7 @@ export interface SummaryFacts {
   /** Replaces `madeAloneBy` if the report combines the windows of several such nodes, and lists their names. */
   readonly piecedFrom?: readonly string[];
   /** Operators' scale commands, in time order. Absent in runs of older versions. */
-  readonly orders?: readonly ScaleOrder[];
+  readonly orders?: readonly ScaleCommand[];
   /** Null means no limit. Absent in runs of older versions. */
   readonly costUsdMax?: number | null;
   readonly files: readonly FileSummary[];

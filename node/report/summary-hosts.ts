@@ -1,6 +1,6 @@
 // Builds the summary and timeline data for the hosts that scouts monitored.
 
-import { HEARD, type HostTracks, meanOfTrack, secondsHeard, sortedTracks } from './host-tracks.ts';
+import { type HostTracks, meanOfTrack, SCOUT_WINDOWS_TRACK, secondsReported, sortedTracks } from './host-tracks.ts';
 import type { HostColumn, HostSummary } from './impact/types.ts';
 import type { SummaryFacts } from './summary-facts.ts';
 
@@ -17,12 +17,12 @@ export function hostsSummary(all: HostTracks, { t0SwarmMs, endSwarmMs, nodes }: 
     const figures = tracks.flatMap((track) => {
       const { service, metric, unit, kind } = track;
       const mean = meanOfTrack(all, track, t0SwarmMs, endSwarmMs);
-      if (mean === null || metric === HEARD) return [];
+      if (mean === null || metric === SCOUT_WINDOWS_TRACK) return [];
       const max = Math.max(...starts.map((atMs) => meanOfTrack(all, track, atMs, atMs + all.stepMs) ?? 0));
       return [{ service, metric, unit, kind, mean, max }];
     });
     const isLost = scouts.length > 0 && scouts.every(({ state }) => state === 'lost');
-    return { host, labels: scouts[0]?.labels ?? { host }, isLost, seconds: secondsHeard(all, host, t0SwarmMs, endSwarmMs), figures };
+    return { host, labels: scouts[0]?.labels ?? { host }, isLost, seconds: secondsReported(all, host, t0SwarmMs, endSwarmMs), figures };
   });
 }
 

@@ -2,10 +2,10 @@
 // other metrics. Each metric is shown in total, and also by group if several groups recorded it. Declared metrics come
 // first, in their declared order.
 
-import type { Aggregate, SeriesFold } from './aggregate.ts';
-import { type Selected, select } from './aggregate-read.ts';
+import type { Aggregate, SeriesTotals } from './aggregate.ts';
+import { type SelectedValues, selectMetric } from './aggregate-read.ts';
 import { BUILTIN_METRICS, METRIC } from './builtin-metrics.ts';
-import { betterOf } from './direction.ts';
+import { betterDirectionOf } from './direction.ts';
 import { UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
 import { isHostSeries } from './host-tracks.ts';
 import type { MetricDeclaration, Tags, TypeMetrics } from './stats-types.ts';
@@ -13,7 +13,7 @@ import type { CategorySummary, MetricSummary, MetricValues } from './summary-typ
 
 const ENDPOINT_METRICS: readonly string[] = [METRIC.joinDuration, METRIC.startLateness, METRIC.swarmTimeError];
 /** These metrics are shown under load, errors, integrity or spending instead. */
-export const HIDDEN: readonly string[] = [
+export const UNCATEGORIZED_METRICS: readonly string[] = [
   METRIC.active,
   METRIC.planned,
   METRIC.started,
@@ -28,7 +28,7 @@ export const HIDDEN: readonly string[] = [
 ];
 
 /** Returns the statistics of a selection, or null if nothing was recorded. */
-export function valuesOf(selected: Selected | null, durationMs: number, hasLow = false): MetricValues | null {
+export function metricValuesOf(selected: SelectedValues | null, durationMs: number, hasLow = false): MetricValues | null {
   if (selected === null) return null;
   const seconds = Math.max(durationMs / 1000, 0.001);
   switch (selected.kind) {
@@ -77,14 +77,14 @@ function metricSummary(
   durationMs: number,
   tags: Tags = {},
 ): MetricSummary | null {
-  const hasLow = betterOf(declared.name, declared) === 'more';
-  const whole = valuesOf(select(aggregate, declared.name, tags), durationMs, hasLow);
+  const hasLow = betterDirectionOf(declared.name, declared) === 'more';
+  const whole = metricValuesOf(selectMetric(aggregate, declared.name, tags), durationMs, hasLow);
   if (whole === null) return null;
   const byGroup =
     groups.length < 2
       ? []
       : groups.flatMap((group) => {
-          const values = valuesOf(select(aggregate, declared.name, { group }), durationMs, hasLow);
+          const values = metricValuesOf(selectMetric(aggregate, declared.name, { group }), durationMs, hasLow);
           return values === null ? [] : [{ group, values }];
         });
   return { metric: declared.name, tags, kind: whole.kind, unit: declared.unit, help: declared.help, values: whole, groups: byGroup };
@@ -105,14 +105,14 @@ function checkSummaries(aggregate: Aggregate, durationMs: number): MetricSummary
   const names = new Set<string>();
   for (const { metric, tags } of aggregate.series.values()) if (metric === METRIC.checks && tags.check !== undefined) names.add(tags.check);
   return [...names].sort().flatMap((check) => {
-    const values = valuesOf(select(aggregate, METRIC.checks, { check }), durationMs);
+    const values = metricValuesOf(selectMetric(aggregate, METRIC.checks, { check }), durationMs);
     return values === null
       ? []
       : [{ metric: METRIC.checks, tags: { check }, kind: 'rate' as const, unit: 'percent' as const, help: '', values, groups: [] }];
   });
 }
 
-const undeclared = ({ metric, kind }: SeriesFold): MetricDeclaration => ({
+const undeclared = ({ metric, kind }: SeriesTotals): MetricDeclaration => ({
   name: metric,
   kind,
   unit: kind === 'rate' ? 'percent' : 'count',
@@ -122,7 +122,7 @@ const undeclared = ({ metric, kind }: SeriesFold): MetricDeclaration => ({
 export function categoriesOf(aggregate: Aggregate, types: readonly TypeMetrics[], durationMs: number): CategorySummary[] {
   const groups = groupsByMetric(aggregate);
   const loadGroups = [...aggregate.groups.keys()].sort();
-  const shown = new Set<string>(HIDDEN);
+  const shown = new Set<string>(UNCATEGORIZED_METRICS);
   const categories: CategorySummary[] = [];
   const add = (category: string, declarations: readonly MetricDeclaration[], extra: readonly MetricSummary[] = []): void => {
     const metrics = declarations.flatMap((declared) => {
@@ -139,12 +139,12 @@ export function categoriesOf(aggregate: Aggregate, types: readonly TypeMetrics[]
   // A built-in metric (checks, data_sent) stays in its own category even if an endpoint type declares it again.
   const reserved = new Set(BUILTIN_METRICS.map(({ name }) => name));
   // A metric that two types share is listed under the type that it is named after.
-  const homeOf = (name: string): string | undefined =>
+  const ownerTypeOf = (name: string): string | undefined =>
     types.find(({ type, metrics }) => name.startsWith(`${type}_`) && metrics.some((metric) => metric.name === name))?.type;
   for (const { type, metrics } of types)
     add(
       type,
-      metrics.filter(({ name }) => !reserved.has(name) && (homeOf(name) ?? type) === type),
+      metrics.filter(({ name }) => !reserved.has(name) && (ownerTypeOf(name) ?? type) === type),
     );
   add(
     'endpoints',
@@ -153,7 +153,8 @@ export function categoriesOf(aggregate: Aggregate, types: readonly TypeMetrics[]
   add('checks', builtin([METRIC.checks]), checkSummaries(aggregate, durationMs));
   add('traffic', builtin([METRIC.dataSent, METRIC.dataReceived]));
   const rest = new Map<string, MetricDeclaration>();
-  for (const fold of aggregate.series.values()) if (!shown.has(fold.metric) && !isHostSeries(fold)) rest.set(fold.metric, undeclared(fold));
+  for (const totals of aggregate.series.values())
+    if (!shown.has(totals.metric) && !isHostSeries(totals)) rest.set(totals.metric, undeclared(totals));
   add(
     'other',
     [...rest.values()].sort((left, right) => (left.name < right.name ? -1 : 1)),

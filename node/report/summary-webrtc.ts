@@ -3,36 +3,36 @@
 // verdict.
 
 import type { Aggregate } from './aggregate.ts';
-import { createHistogram, merge, valueAtPercentile } from './histogram.ts';
+import { createHistogram, mergeHistograms, valueAtPercentile } from './histogram.ts';
 import type { MetricUnit } from './stats-types.ts';
 import type { GroupFacts } from './summary-facts.ts';
-import type { BesideBrowsers, WebrtcSummary } from './summary-types.ts';
+import type { BrowserComparison, WebrtcSummary } from './summary-types.ts';
 
 /** Allowed difference: `absolute`, or the `relative` fraction of the browsers' value if that is larger. */
-const BOUNDS: readonly { metric: string; unit: MetricUnit; by: number; share: number }[] = [
-  { metric: 'webrtc_mos', unit: 'mos', by: 0.3, share: 0 },
-  { metric: 'webrtc_video_score', unit: 'mos', by: 0.5, share: 0 },
-  { metric: 'webrtc_frozen', unit: 'percent', by: 0.02, share: 0.5 },
-  { metric: 'webrtc_lost', unit: 'percent', by: 0.01, share: 0.5 },
-  { metric: 'webrtc_frame_rate', unit: 'count', by: 2, share: 0.25 },
-  { metric: 'webrtc_frame_height', unit: 'count', by: 0, share: 0.25 },
-  { metric: 'webrtc_rtt', unit: 'ms', by: 20, share: 0.5 },
-  { metric: 'webrtc_first_key_frame', unit: 'ms', by: 500, share: 0.5 },
+const TOLERANCES: readonly { metric: string; unit: MetricUnit; absolute: number; relative: number }[] = [
+  { metric: 'webrtc_mos', unit: 'mos', absolute: 0.3, relative: 0 },
+  { metric: 'webrtc_video_score', unit: 'mos', absolute: 0.5, relative: 0 },
+  { metric: 'webrtc_frozen', unit: 'percent', absolute: 0.02, relative: 0.5 },
+  { metric: 'webrtc_lost', unit: 'percent', absolute: 0.01, relative: 0.5 },
+  { metric: 'webrtc_frame_rate', unit: 'count', absolute: 2, relative: 0.25 },
+  { metric: 'webrtc_frame_height', unit: 'count', absolute: 0, relative: 0.25 },
+  { metric: 'webrtc_rtt', unit: 'ms', absolute: 20, relative: 0.5 },
+  { metric: 'webrtc_first_key_frame', unit: 'ms', absolute: 500, relative: 0.5 },
 ];
 /** The median of fewer samples is mostly noise. */
 const SAMPLES_MIN = 3;
 
 /** Returns the median of a trend, or the value of a rate. */
-function figureOf(aggregate: Aggregate, metric: string, groups: ReadonlySet<string | undefined>): number | null {
+function statisticOf(aggregate: Aggregate, metric: string, groups: ReadonlySet<string | undefined>): number | null {
   const histogram = createHistogram();
   let pass = 0;
   let total = 0;
-  for (const fold of aggregate.series.values()) {
-    if (fold.metric !== metric || !groups.has(fold.tags.group)) continue;
-    if (fold.kind === 'trend') merge(histogram, fold.histogram);
-    if (fold.kind !== 'rate') continue;
-    pass += fold.pass;
-    total += fold.total;
+  for (const totals of aggregate.series.values()) {
+    if (totals.metric !== metric || !groups.has(totals.tags.group)) continue;
+    if (totals.kind === 'trend') mergeHistograms(histogram, totals.histogram);
+    if (totals.kind !== 'rate') continue;
+    pass += totals.pass;
+    total += totals.total;
   }
   if (total > 0) return pass / total;
   return histogram.count < SAMPLES_MIN ? null : valueAtPercentile(histogram, 50);
@@ -41,19 +41,19 @@ function figureOf(aggregate: Aggregate, metric: string, groups: ReadonlySet<stri
 /** Returns null if there is nothing to report. */
 export function webrtcSummary(aggregate: Aggregate, groups: readonly Pick<GroupFacts, 'group' | 'type'>[]): WebrtcSummary | null {
   const groupsOf = (wanted: string): Set<string> => new Set(groups.filter(({ type }) => type === wanted).map(({ group }) => group));
-  const besideBrowsers = BOUNDS.flatMap(({ metric, unit, by, share }): BesideBrowsers[] => {
-    const browsers = figureOf(aggregate, metric, groupsOf('browser'));
-    const light = figureOf(aggregate, metric, groupsOf('webrtc'));
+  const besideBrowsers = TOLERANCES.flatMap(({ metric, unit, absolute, relative }): BrowserComparison[] => {
+    const browsers = statisticOf(aggregate, metric, groupsOf('browser'));
+    const light = statisticOf(aggregate, metric, groupsOf('webrtc'));
     if (browsers === null || light === null) return [];
-    const differenceMax = Math.max(by, share * browsers);
+    const differenceMax = Math.max(absolute, relative * browsers);
     return [{ metric, unit, browsers, light, differenceMax, isAlike: Math.abs(light - browsers) <= differenceMax }];
   });
   return aggregate.worstPairs.length + besideBrowsers.length === 0 ? null : { worstPairs: [...aggregate.worstPairs], besideBrowsers };
 }
 
-export function browserRemarks(webrtc: WebrtcSummary | null): string[] {
-  const unlike = webrtc?.besideBrowsers.filter(({ isAlike }) => !isAlike).map(({ metric }) => metric) ?? [];
-  return unlike.length === 0
+export function browserNotes(webrtc: WebrtcSummary | null): string[] {
+  const differing = webrtc?.besideBrowsers.filter(({ isAlike }) => !isAlike).map(({ metric }) => metric) ?? [];
+  return differing.length === 0
     ? []
-    : [`results of the simulated WebRTC participants are unreliable: real browsers differ in ${unlike.join(', ')}`];
+    : [`results of the simulated WebRTC participants are unreliable: real browsers differ in ${differing.join(', ')}`];
 }

@@ -4,24 +4,24 @@
 
 import type { NodeId } from '../core/messages.ts';
 import type { Aggregate } from './aggregate.ts';
-import { type Gap, gapsOf, select, taintedShare } from './aggregate-read.ts';
-import { noteEnd } from './breaches.ts';
+import { gapsOf, selectMetric, taintedRatio, type WindowGap } from './aggregate-read.ts';
+import { noteMetAtEnd } from './breaches.ts';
 import { BUILTIN_METRICS, METRIC, UNANSWERED } from './builtin-metrics.ts';
-import { generatorText, keptOutBy, troubleText } from './cause-words.ts';
-import { measurePlays } from './impact/measure.ts';
-import { attributed, faultReasons, lossesOf } from './impact/reasons.ts';
+import { diagnosisText, generatorErrorText, likelyJoinError } from './cause-words.ts';
+import { measureInjections } from './impact/measure.ts';
+import { attributeOutage, faultReasons, plannedLossesOf } from './impact/reasons.ts';
 import { faultsSummary } from './impact/summary-faults.ts';
-import { mishapEvents } from './mishaps.ts';
-import { hasDiedUnderLoad, hasGapsOfLiving, missingLoad } from './missing-load.ts';
-import { ordersText } from './order-words.ts';
+import { incidentEvents } from './mishaps.ts';
+import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from './missing-load.ts';
+import { scaleCommandsText } from './order-words.ts';
 import { outagesOf } from './outages.ts';
-import { remarksOf } from './remarks.ts';
+import { runNotesOf } from './remarks.ts';
 import { requestsOf } from './request-rows.ts';
 import { spendingOf } from './spending.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from './summary-facts.ts';
 import { hostsSummary } from './summary-hosts.ts';
 import { categoriesOf } from './summary-metrics.ts';
-import { placesSummary } from './summary-places.ts';
+import { locationsSummary } from './summary-places.ts';
 import {
   type EventSummary,
   type GroupSummary,
@@ -32,10 +32,10 @@ import {
   type Summary,
   type ThresholdResult,
 } from './summary-types.ts';
-import { browserRemarks, webrtcSummary } from './summary-webrtc.ts';
-import { commonestTaintCause } from './taint-causes.ts';
+import { browserNotes, webrtcSummary } from './summary-webrtc.ts';
+import { mostFrequentTaintCause } from './taint-causes.ts';
 import { evaluateThresholds } from './threshold-eval.ts';
-import { type GroupVerdictFacts, judge } from './verdict.ts';
+import { computeVerdict, type GroupVerdictFacts } from './verdict.ts';
 
 /** Number of samples in the small load chart. */
 const CURVE_SAMPLES = 60;
@@ -46,7 +46,7 @@ const durationOf = ({ t0SwarmMs, endSwarmMs }: SummaryFacts): number =>
   t0SwarmMs === null || endSwarmMs === null ? 0 : Math.max(0, endSwarmMs - t0SwarmMs);
 
 function peak(aggregate: Aggregate, metric: string, group?: string): number {
-  const selected = select(aggregate, metric, group === undefined ? {} : { group });
+  const selected = selectMetric(aggregate, metric, group === undefined ? {} : { group });
   return selected?.kind === 'gauge' ? selected.max : 0;
 }
 
@@ -111,35 +111,35 @@ function loadCurve(aggregate: Aggregate, facts: SummaryFacts): LoadSummary['curv
 }
 
 function nodeSummary(aggregate: Aggregate, facts: NodeFacts): NodeSummary {
-  const fold = aggregate.nodes.get(facts.node);
+  const totals = aggregate.nodes.get(facts.node);
   const { windowLast: _windowLast, lostAtSwarmMs: _lostAtSwarmMs, ...shown } = facts;
   return {
     ...shown,
-    windows: fold?.windows ?? 0,
-    windowsTainted: fold?.taintedWindows ?? 0,
-    started: fold?.started ?? null,
-    cpuCoresMean: fold === undefined || fold.windows === 0 ? 0 : fold.cpuMillicoresSum / 1000 / fold.windows,
-    cpuCoresMax: fold?.worst.cpuCores ?? 0,
-    memoryMbMax: fold?.worst.memoryMb ?? 0,
-    loopDelayMsMax: fold?.worst.loopDelayMs ?? 0,
-    latenessMsP99Max: fold?.worst.latenessMs ?? 0,
-    socketDrops: fold?.worst.socketDrops ?? 0,
+    windows: totals?.windows ?? 0,
+    windowsTainted: totals?.taintedWindows ?? 0,
+    started: totals?.started ?? null,
+    cpuCoresMean: totals === undefined || totals.windows === 0 ? 0 : totals.cpuMillicoresSum / 1000 / totals.windows,
+    cpuCoresMax: totals?.worst.cpuCores ?? 0,
+    memoryMbMax: totals?.worst.memoryMb ?? 0,
+    loopDelayMsMax: totals?.worst.loopDelayMs ?? 0,
+    latenessMsP99Max: totals?.worst.latenessMs ?? 0,
+    socketDrops: totals?.worst.socketDrops ?? 0,
   };
 }
 
-function integritySummary(aggregate: Aggregate, facts: SummaryFacts, gaps: readonly Gap[]): IntegritySummary {
+function integritySummary(aggregate: Aggregate, facts: SummaryFacts, gaps: readonly WindowGap[]): IntegritySummary {
   const names = new Map(facts.nodes.map(({ node, name }) => [node, name]));
   const counter = (metric: string): number => {
-    const selected = select(aggregate, metric, {});
+    const selected = selectMetric(aggregate, metric, {});
     return selected?.kind === 'counter' ? selected.sum : 0;
   };
   let windows = 0;
-  for (const fold of aggregate.nodes.values()) if (!fold.isScout) windows += fold.windows;
+  for (const totals of aggregate.nodes.values()) if (!totals.isScout) windows += totals.windows;
   return {
     windows,
     duplicates: aggregate.duplicates,
     windowsTainted: aggregate.taintedCount,
-    taintedShare: taintedShare(aggregate),
+    taintedShare: taintedRatio(aggregate),
     taintedReasons: Object.fromEntries([...aggregate.taintedReasons].sort(([left], [right]) => (left < right ? -1 : 1))),
     gaps: gaps.map((gap) => ({ ...gap, name: names.get(gap.node) ?? gap.node })),
     discardedWindows: aggregate.discarded.windows,
@@ -168,8 +168,8 @@ function eventsOf({ mishaps }: Aggregate, facts: SummaryFacts, thresholds: reado
   const endSwarmMs = facts.endSwarmMs ?? origin;
   const underLoad = mishaps.filter(({ atMs }) => atMs > origin && atMs <= endSwarmMs);
   const names = new Map(facts.nodes.map(({ node, name }) => [node, name]));
-  const met = noteEnd(facts.events, thresholds).map((note) => ({ ...note, atSwarmMs: endSwarmMs }));
-  return [...facts.events, ...mishapEvents(underLoad, names), ...met]
+  const met = noteMetAtEnd(facts.events, thresholds).map((note) => ({ ...note, atSwarmMs: endSwarmMs }));
+  return [...facts.events, ...incidentEvents(underLoad, names), ...met]
     .sort((left, right) => left.atSwarmMs - right.atSwarmMs)
     .map(({ atSwarmMs, level, text, kind, spans }) => ({
       atMs: Math.round(atSwarmMs - origin),
@@ -193,7 +193,7 @@ function groupVerdictFacts(
   { livesUnseen, livesLostOnPurpose, missing, outages, missingShare }: GroupGaps,
 ): GroupVerdictFacts {
   const errors = [...aggregate.errors.values()].filter((error) => error.group === group.group);
-  const worst = keptOutBy(errors);
+  const worst = likelyJoinError(errors);
   const total = errors.reduce((sum, { count }) => sum + count, 0);
   const targetErrors = errors.reduce((sum, { side, count }) => sum + (side === 'target' ? count : 0), 0);
   return {
@@ -209,12 +209,12 @@ function groupVerdictFacts(
     lostOnPurposeShare: Math.max(missingShare - (missing?.share ?? 0), livesLostOnPurpose / Math.max(1, group.livesDue)),
     outages,
     unanswered: errors.find(({ cause }) => cause === UNANSWERED)?.count ?? 0,
-    trouble: worst === null ? '' : troubleText(worst, total),
+    errorSummary: worst === null ? '' : diagnosisText(worst, total),
   };
 }
 
 /** Counts the seconds missing from surviving nodes (a broken guarantee) and from lost nodes or workers (a reported gap). */
-function missingOf(gaps: readonly Gap[], lost: ReadonlySet<NodeId>): { windowsMissing: number; lostSeconds: number | null } {
+function missingOf(gaps: readonly WindowGap[], lost: ReadonlySet<NodeId>): { windowsMissing: number; lostSeconds: number | null } {
   let windowsMissing = 0;
   let lostSeconds: number | null = 0;
   for (const { node, seconds, isPart } of gaps) {
@@ -224,7 +224,7 @@ function missingOf(gaps: readonly Gap[], lost: ReadonlySet<NodeId>): { windowsMi
   return { windowsMissing, lostSeconds };
 }
 
-function loadGaps(aggregate: Aggregate, facts: SummaryFacts): Gap[] {
+function loadGaps(aggregate: Aggregate, facts: SummaryFacts): WindowGap[] {
   const windowLast = Object.fromEntries(facts.nodes.map(({ node, windowLast }) => [node, windowLast]));
   // A lost node sent nothing after its `down`, or at the latest after the end of the run.
   const lostAtSwarmMs = new Map<NodeId, number>();
@@ -236,9 +236,9 @@ function loadGaps(aggregate: Aggregate, facts: SummaryFacts): Gap[] {
   const reported = new Set(facts.missing.map(({ node }) => node));
   // Only nodes with load record measurements. The coordinator does not wait for a node that joined too late to get any.
   const hasLoad = (node: NodeId): boolean => {
-    const fold = aggregate.nodes.get(node);
-    if (fold?.isScout === true) return false;
-    return roles.has(node) ? roles.get(node) !== 'witness' : reported.has(node) || (fold?.loadWindows ?? 0) > 0;
+    const totals = aggregate.nodes.get(node);
+    if (totals?.isScout === true) return false;
+    return roles.has(node) ? roles.get(node) !== 'witness' : reported.has(node) || (totals?.loadWindows ?? 0) > 0;
   };
   return gapsOf(aggregate, { windowLast, missing: facts.missing, lostAtSwarmMs, t0SwarmMs: facts.t0SwarmMs }).filter(({ node }) =>
     hasLoad(node),
@@ -263,17 +263,17 @@ function runSummary(facts: SummaryFacts): Summary['run'] {
 }
 
 /** `hasClockProblems` means that some windows were found to have invalid times. */
-export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockFlaws = false): Summary {
+export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockProblems = false): Summary {
   const durationMs = durationOf(facts);
   const metrics = [...facts.types.flatMap((type) => type.metrics), ...BUILTIN_METRICS];
-  const measured = measurePlays(aggregate, facts);
+  const measured = measureInjections(aggregate, facts);
   const faults = faultsSummary(facts, measured, aggregate.timeline.stepS * 1000);
   const thresholds = evaluateThresholds(aggregate, facts.thresholds, { elapsedMs: durationMs, metrics, measured });
   const load = loadSummary(aggregate, facts);
   const gaps = loadGaps(aggregate, facts);
   const integrity = integritySummary(aggregate, facts, gaps);
   const errors = errorsSummary(aggregate);
-  const losses = lossesOf(facts);
+  const losses = plannedLossesOf(facts);
   const missing = missingLoad(aggregate, facts, losses);
   const allMissing = losses.length === 0 ? missing : missingLoad(aggregate, facts);
   const outages = outagesOf(aggregate, facts);
@@ -282,7 +282,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockFla
     ({ node, role, state }) => role === 'load' && state === 'lost' && !losses.some((loss) => loss.node === node),
   );
   const webrtc = webrtcSummary(aggregate, facts.groups);
-  const verdict = judge({
+  const verdict = computeVerdict({
     end: facts.end,
     endMessage: facts.endMessage,
     endCause: facts.endCause,
@@ -295,7 +295,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockFla
         livesLostOnPurpose: facts.groups[index]?.livesLostOnPurpose ?? 0,
         missing: missing.get(group.group) ?? null,
         missingShare: allMissing.get(group.group)?.share ?? 0,
-        outages: outages.get(group.group)?.map((outage) => attributed(outage, faults)) ?? [],
+        outages: outages.get(group.group)?.map((outage) => attributeOutage(outage, faults)) ?? [],
       }),
     ),
     onNodeLoss: facts.onNodeLoss,
@@ -305,23 +305,23 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockFla
     hasNodeDied: hasDiedUnderLoad(aggregate, lostLoad, facts.endSwarmMs),
     windows: integrity.windows,
     taintedShare: integrity.taintedShare,
-    taintCause: commonestTaintCause(integrity.taintedReasons),
+    taintCause: mostFrequentTaintCause(integrity.taintedReasons),
     ...missingOf(gaps, lost),
     hasInseparableClaims: aggregate.discarded.merged !== undefined || facts.hasMisjudgedClaims === true,
-    isLoadUnknown: hasClockFlaws || hasGapsOfLiving(gaps, facts.nodes),
+    isLoadUnknown: hasClockProblems || hasGapsOnSurvivors(gaps, facts.nodes),
     contractBreaks: facts.contractBreaks,
     generatorErrors: errors.generatorTotal,
-    generatorTrouble: errors.causes
+    generatorErrorSummary: errors.causes
       .filter(({ side }) => side === 'generator')
       .slice(0, 3)
-      .map(generatorText)
+      .map(generatorErrorText)
       .join('; '),
     teardownFailures: facts.teardownFailures,
     faultsNotReverted: facts.faultsNotReverted,
     faults: faultReasons(facts, faults),
     hasSteady: faults?.plays.some(({ settled }) => settled !== null) ?? false,
-    orders: ordersText(facts.orders ?? [], durationMs),
-    remarks: [...browserRemarks(webrtc), ...remarksOf(aggregate, facts.groups, facts.types, facts.thresholds)],
+    orders: scaleCommandsText(facts.orders ?? [], durationMs),
+    remarks: [...browserNotes(webrtc), ...runNotesOf(aggregate, facts.groups, facts.types, facts.thresholds)],
   });
   const requests = requestsOf(aggregate, facts.types, durationMs);
   return {
@@ -333,7 +333,7 @@ export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockFla
     categories: categoriesOf(aggregate, facts.types, durationMs),
     errors,
     nodes: facts.nodes.map((node) => nodeSummary(aggregate, node)),
-    places: placesSummary(aggregate.places, facts.nodes, facts.types, durationMs),
+    places: locationsSummary(aggregate.places, facts.nodes, facts.types, durationMs),
     events: eventsOf(aggregate, facts, thresholds),
     integrity,
     spending: spendingOf(aggregate, facts.costUsdMax ?? null),

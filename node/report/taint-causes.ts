@@ -3,7 +3,7 @@
 
 import { LOST_PART } from './lost-parts.ts';
 
-export const MORE_NODES = 'use more nodes on other machines (`quilt-swarm join` or `launch`), or run fewer endpoints on each';
+export const MORE_NODES_ADVICE = 'use more nodes on other machines (`quilt-swarm join` or `launch`), or run fewer endpoints on each';
 
 interface Explanation {
   /** How the cause is recorded among the reasons of a window. Stored runs hold this text, so it must not change. */
@@ -21,7 +21,7 @@ export const TAINT_CAUSES = {
     reason: 'other programs used the CPU',
     advice: 'stop them or run on an idle machine; if the target runs on the same machine, move it to another one',
   },
-  saturated: { reason: 'the generator ran out of CPU', advice: MORE_NODES },
+  saturated: { reason: 'the generator ran out of CPU', advice: MORE_NODES_ADVICE },
   burst: {
     reason: 'many endpoints started or stopped at once',
     advice: 'ramp the load over a few seconds (`{ ramp: 100%, over: 5s }`), or add nodes if the burst is what you test',
@@ -46,7 +46,7 @@ export type TaintCause = keyof typeof TAINT_CAUSES;
 export const TAINT_CAUSE_NAMES = Object.keys(TAINT_CAUSES) as TaintCause[];
 
 /** `windowsByReason` counts tainted windows. Of causes with the same count, the first in the table wins. */
-export function commonestTaintCause(windowsByReason: Readonly<Record<string, number>>): TaintCause | undefined {
+export function mostFrequentTaintCause(windowsByReason: Readonly<Record<string, number>>): TaintCause | undefined {
   const countOf = (cause: TaintCause): number => windowsByReason[TAINT_CAUSES[cause].reason] ?? 0;
   return TAINT_CAUSE_NAMES.filter((cause) => countOf(cause) > 0).sort((one, other) => countOf(other) - countOf(one))[0];
 }

@@ -2,7 +2,7 @@
 // patterns, which has no credentials, paths or queries. A secret can still be part of a hostname, so it is masked.
 
 import { hostOf } from '../base/host-port.ts';
-import { firstFew } from './units.ts';
+import { truncatedList } from './units.ts';
 
 const SHOWN_MAX = 3;
 
@@ -17,4 +17,4 @@ export function targetAddresses(allowlist: readonly string[], secrets: readonly 
   return [...new Set([...withPort, ...mediaOnly].map(mask))];
 }
 
-export const targetsText = (addresses: readonly string[]): string => firstFew(addresses, SHOWN_MAX, (rest) => ` and ${rest} more`);
+export const targetsText = (addresses: readonly string[]): string => truncatedList(addresses, SHOWN_MAX, (rest) => ` and ${rest} more`);

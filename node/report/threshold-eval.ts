@@ -7,30 +7,30 @@
 
 import { unreachable } from '../base/assert.ts';
 import type { Aggregate } from './aggregate.ts';
-import { type Selected, select, selectFolds } from './aggregate-read.ts';
+import { mergeSeriesTotals, type SelectedValues, selectMetric } from './aggregate-read.ts';
 import { metricsNamed, recordedNames } from './call-names.ts';
 import { FAULT_METRICS } from './fault-metrics.ts';
 import { UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
 import { HOST_METRICS } from './host-metrics.ts';
-import type { Measured } from './impact/measure.ts';
+import type { MeasuredInjection } from './impact/measure.ts';
 import { faultSamples } from './impact/samples.ts';
 import { effectiveLimit } from './percent-limit.ts';
 import type { MetricDeclaration, MetricUnit } from './stats-types.ts';
 import type { ThresholdResult } from './summary-types.ts';
-import { type Aggregation, holds, type Threshold } from './threshold-syntax.ts';
+import { type Aggregation, satisfiesThreshold, type Threshold } from './threshold-syntax.ts';
 
-export interface EvaluationFacts {
+export interface ThresholdContext {
   /** Time for which the load has run since T0. */
   readonly elapsedMs: number;
   readonly metrics: readonly MetricDeclaration[];
   /** The measured impact of faults. Omitted while the run is in progress. */
-  readonly measured?: readonly Measured[];
+  readonly measured?: readonly MeasuredInjection[];
 }
 
 /** A scenario's metric with the same name takes precedence. */
 const OTHER_METRICS = new Map([...FAULT_METRICS, ...HOST_METRICS].map((each) => [each.name, each]));
 
-function trendValue(selected: Extract<Selected, { kind: 'trend' }>, aggregation: Aggregation): number | null {
+function trendValue(selected: Extract<SelectedValues, { kind: 'trend' }>, aggregation: Aggregation): number | null {
   const { histogram } = selected;
   if (aggregation.name === 'count') return histogram.count;
   if (histogram.count === 0) return null;
@@ -52,7 +52,7 @@ function trendValue(selected: Extract<Selected, { kind: 'trend' }>, aggregation:
 }
 
 /** Returns the value of an aggregation. Returns null without samples, or for a combination that validation rejects before the run. */
-export function observe(selected: Selected | null, aggregation: Aggregation, elapsedMs: number): number | null {
+export function observedValue(selected: SelectedValues | null, aggregation: Aggregation, elapsedMs: number): number | null {
   if (selected === null) return null;
   switch (selected.kind) {
     case 'trend':
@@ -69,16 +69,16 @@ export function observe(selected: Selected | null, aggregation: Aggregation, ela
   }
 }
 
-function evaluateOne(aggregate: Aggregate, threshold: Threshold, facts: EvaluationFacts): ThresholdResult {
-  const declared = metricsNamed(threshold.metric, facts.metrics)[0] ?? OTHER_METRICS.get(threshold.metric);
+function evaluateOne(aggregate: Aggregate, threshold: Threshold, context: ThresholdContext): ThresholdResult {
+  const declared = metricsNamed(threshold.metric, context.metrics)[0] ?? OTHER_METRICS.get(threshold.metric);
   const { operator } = threshold;
   if (declared !== undefined && FAULT_METRICS.includes(declared)) {
-    const samples = faultSamples(facts.measured, threshold);
-    if (!('why' in samples)) return resultOf(threshold, declared, samples, facts);
-    const ofEndless = holds(operator, Number.POSITIVE_INFINITY, threshold.limit) ? 'pass' : 'fail';
+    const samples = faultSamples(context.measured, threshold);
+    if (!('why' in samples)) return resultOf(threshold, declared, samples, context);
+    const stateIfInfinite = satisfiesThreshold(operator, Number.POSITIVE_INFINITY, threshold.limit) ? 'pass' : 'fail';
     return {
-      ...resultOf(threshold, declared, null, facts),
-      state: samples.kind === 'endless' ? ofEndless : 'no-samples',
+      ...resultOf(threshold, declared, null, context),
+      state: samples.kind === 'endless' ? stateIfInfinite : 'no-samples',
       why: samples.why,
     };
   }
@@ -86,27 +86,27 @@ function evaluateOne(aggregate: Aggregate, threshold: Threshold, facts: Evaluati
   const labeled = aggregate.byLabels?.get(selectorText);
   // A misspelled region must not pass as a count of 0.
   if (nodeLabels !== undefined && labeled === undefined)
-    return { ...resultOf(threshold, declared, null, facts), why: 'no node with these labels had load' };
+    return { ...resultOf(threshold, declared, null, context), why: 'no node with these labels had load' };
   const found =
     nodeLabels === undefined
-      ? select(aggregate, metric, tags, recordedNames(metric, facts.metrics))
-      : selectFolds(aggregate, labeled ? [labeled] : []);
+      ? selectMetric(aggregate, metric, tags, recordedNames(metric, context.metrics))
+      : mergeSeriesTotals(aggregate, labeled ? [labeled] : []);
   // Without scout data, a host counter is unknown, not zero.
   const isZero = declared?.kind === 'counter' && (aggregate.hosts !== null || !HOST_METRICS.includes(declared));
-  return resultOf(threshold, declared, found ?? (isZero ? { kind: 'counter', sum: 0 } : null), facts);
+  return resultOf(threshold, declared, found ?? (isZero ? { kind: 'counter', sum: 0 } : null), context);
 }
 
 function resultOf(
   threshold: Threshold,
   declared: MetricDeclaration | undefined,
-  selected: Selected | null,
-  { elapsedMs }: EvaluationFacts,
+  selected: SelectedValues | null,
+  { elapsedMs }: ThresholdContext,
 ): ThresholdResult {
-  const observed = observe(selected, threshold.aggregation, elapsedMs);
-  const observedMax = observe(selected, { name: 'max' }, elapsedMs) ?? observed;
+  const observed = observedValue(selected, threshold.aggregation, elapsedMs);
+  const observedMax = observedValue(selected, { name: 'max' }, elapsedMs) ?? observed;
   const unit = unitOf(declared, threshold.aggregation);
   const limit = declared === undefined ? threshold.limit : effectiveLimit(declared, threshold, observedMax);
-  const state = observed === null ? 'no-samples' : holds(threshold.operator, observed, limit) ? 'pass' : 'fail';
+  const state = observed === null ? 'no-samples' : satisfiesThreshold(threshold.operator, observed, limit) ? 'pass' : 'fail';
   return {
     selector: threshold.selectorText,
     expression: threshold.expressionText,
@@ -124,8 +124,8 @@ function unitOf(declared: MetricDeclaration | undefined, aggregation: Aggregatio
 }
 
 /** Evaluates all thresholds, in the scenario's order. */
-export function evaluateThresholds(aggregate: Aggregate, thresholds: readonly Threshold[], facts: EvaluationFacts): ThresholdResult[] {
-  return thresholds.map((threshold) => evaluateOne(aggregate, threshold, facts));
+export function evaluateThresholds(aggregate: Aggregate, thresholds: readonly Threshold[], context: ThresholdContext): ThresholdResult[] {
+  return thresholds.map((threshold) => evaluateOne(aggregate, threshold, context));
 }
 
 /** A value that only grows may still reach its lower limit, so it does not fail before the end. */
@@ -134,9 +134,9 @@ function mayYetBeMet({ aggregation }: Threshold, { state, observed, limit }: Thr
 }
 
 /** Returns the results that can already be decided while the load is running. */
-export function evaluateSettled(aggregate: Aggregate, thresholds: readonly Threshold[], facts: EvaluationFacts): ThresholdResult[] {
+export function evaluateSettled(aggregate: Aggregate, thresholds: readonly Threshold[], context: ThresholdContext): ThresholdResult[] {
   return thresholds.flatMap((threshold) => {
-    const result = evaluateOne(aggregate, threshold, facts);
+    const result = evaluateOne(aggregate, threshold, context);
     return mayYetBeMet(threshold, result) ? [] : [result];
   });
 }
@@ -145,7 +145,11 @@ export function evaluateSettled(aggregate: Aggregate, thresholds: readonly Thres
  * Returns the first threshold that aborts the run: it is crossed, has abortOnFail, and its delay has passed. The
  * coordinator calls this once per second.
  */
-export function abortingThreshold(aggregate: Aggregate, thresholds: readonly Threshold[], facts: EvaluationFacts): ThresholdResult | null {
-  const due = thresholds.filter(({ abortOnFail, delayAbortEvalMs }) => abortOnFail && facts.elapsedMs >= delayAbortEvalMs);
-  return evaluateSettled(aggregate, due, facts).find(({ state }) => state === 'fail') ?? null;
+export function abortingThreshold(
+  aggregate: Aggregate,
+  thresholds: readonly Threshold[],
+  context: ThresholdContext,
+): ThresholdResult | null {
+  const due = thresholds.filter(({ abortOnFail, delayAbortEvalMs }) => abortOnFail && context.elapsedMs >= delayAbortEvalMs);
+  return evaluateSettled(aggregate, due, context).find(({ state }) => state === 'fail') ?? null;
 }

@@ -84,11 +84,25 @@ export function parseSelector(text: string): Result<MetricSelector> {
 const EXPRESSION =
   /^\s*([a-z]+)\s*(?:\(\s*([\d.]+)\s*\)|(\d+(?:\.\d+)?))?\s*(<=|>=|=<|=>|\u2264|\u2265|===?|!==?|\u2260|<|>)\s*(-?(?:\d+(?:[.,]\d+)?|\.\d+)(?:e[+-]?\d+)?)\s*(%|ms|s|min|m|h|[kmg](?:bit|i?b))?\s*$/i;
 /** Alternative spellings of the operators, including those that word processors produce. */
-const SIGNS: Readonly<Record<string, Operator>> = { '===': '==', '!==': '!=', '=<': '<=', '=>': '>=', '≤': '<=', '≥': '>=', '≠': '!=' };
+const OPERATOR_ALIASES: Readonly<Record<string, Operator>> = {
+  '===': '==',
+  '!==': '!=',
+  '=<': '<=',
+  '=>': '>=',
+  '≤': '<=',
+  '≥': '>=',
+  '≠': '!=',
+};
 /** "1,000" is ambiguous: a thousand in some locales, and one in others. */
 const THOUSANDS = /^-?[1-9]\d{0,2},\d{3}$/;
 /** Aliases for aggregation names. */
-const SAME: Readonly<Record<string, string>> = { median: 'med', mean: 'avg', average: 'avg', maximum: 'max', minimum: 'min' };
+const AGGREGATION_ALIASES: Readonly<Record<string, string>> = {
+  median: 'med',
+  mean: 'avg',
+  average: 'avg',
+  maximum: 'max',
+  minimum: 'min',
+};
 const MS_PER: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000 };
 
 /** Parses `aggregation operator number`, e.g. `p(99.9) <= 250`, `rate>0.99`, `rate<1%`, `p95<300ms` or `count==0`. */
@@ -107,7 +121,7 @@ export function parseExpression(text: string, metric?: string): Result<Threshold
       `${number} is ambiguous: it could mean ${number.replace(',', '')} or ${Number(number.replace(',', '.'))}`,
       'write it without the comma',
     );
-  const operator = SIGNS[sign] ?? (sign as Operator);
+  const operator = OPERATOR_ALIASES[sign] ?? (sign as Operator);
   const amount = Number(number.replace(',', '.'));
   return ok({ aggregation: aggregation.value, operator, ...limitOf(amount, written?.toLowerCase()) });
 }
@@ -130,26 +144,30 @@ function aggregationOf(word: string, argument: string | undefined): Result<Aggre
     return ok({ name: 'p', percentile });
   }
   const names = ['avg', 'min', 'max', 'med', 'count', 'rate', 'value'] as const;
-  const name = names.find((known) => known === (SAME[word] ?? word));
+  const name = names.find((known) => known === (AGGREGATION_ALIASES[word] ?? word));
   if (name === undefined) return problem(`unknown aggregation '${word}'`, suggestion(word, [...names, 'p(N)']));
   if (argument !== undefined) return problem(`${name} takes no argument`, `write ${name}, or p(${argument}) for a percentile`);
   return ok({ name });
 }
 
-type Measured = Pick<MetricDeclaration, 'name' | 'kind' | 'unit'>;
+type MetricInfo = Pick<MetricDeclaration, 'name' | 'kind' | 'unit'>;
 
 /** Checks that the metric supports the aggregation and that the limit is meaningful. The problem's hint lists the alternatives. */
-export function checkExpression({ name: metric, kind, unit }: Measured, expression: ThresholdExpression): Problem | null {
+export function checkExpression({ name: metric, kind, unit }: MetricInfo, expression: ThresholdExpression): Problem | null {
   const { aggregation } = expression;
   const allowed = AGGREGATIONS[kind];
-  if (allowed.includes(aggregation.name)) return kind === 'rate' ? checkShare(metric, expression) : checkUnit(metric, unit, expression);
-  const asked = aggregation.name === 'p' ? `p(${aggregation.percentile})` : aggregation.name;
-  const can = allowed.map((name) => (name === 'p' ? 'p(N)' : name)).join(', ');
-  return { code: 'QUILT_THRESHOLD_AGGREGATION', message: `${metric} is a ${kind} and has no ${asked}`, hint: `a ${kind} has ${can}` };
+  if (allowed.includes(aggregation.name)) return kind === 'rate' ? checkRateLimit(metric, expression) : checkUnit(metric, unit, expression);
+  const requested = aggregation.name === 'p' ? `p(${aggregation.percentile})` : aggregation.name;
+  const allowedText = allowed.map((name) => (name === 'p' ? 'p(N)' : name)).join(', ');
+  return {
+    code: 'QUILT_THRESHOLD_AGGREGATION',
+    message: `${metric} is a ${kind} and has no ${requested}`,
+    hint: `a ${kind} has ${allowedText}`,
+  };
 }
 
 /** A rate never exceeds 100%. */
-function checkShare(metric: string, { operator, limit, unit }: ThresholdExpression): Problem | null {
+function checkRateLimit(metric: string, { operator, limit, unit }: ThresholdExpression): Problem | null {
   const code = 'QUILT_THRESHOLD_LIMIT';
   if (unit === 'ms') return { code, message: `${metric} is a rate, not a duration`, hint: `write rate${operator}1%` };
   // `rate<5` is read as 5%, because 500% makes no sense.
@@ -162,10 +180,10 @@ function checkShare(metric: string, { operator, limit, unit }: ThresholdExpressi
 }
 
 /** Returns a warning for a threshold that always passes, or that fails only at a rate of 100%. Returns null otherwise. */
-export function emptyPromise({ kind }: Pick<Measured, 'kind'>, { operator, limit, unit }: ThresholdExpression): string | null {
-  const isShare = kind === 'rate';
-  if ((operator === '>=' && limit <= 0) || (isShare && operator === '<=' && limit === 1)) return 'this threshold always passes';
-  return isShare && operator === '<' && limit === 1 && unit === undefined ? '1 means 100 %, so this fails only at a rate of 100 %' : null;
+export function trivialThresholdWarning({ kind }: Pick<MetricInfo, 'kind'>, { operator, limit, unit }: ThresholdExpression): string | null {
+  const isRate = kind === 'rate';
+  if ((operator === '>=' && limit <= 0) || (isRate && operator === '<=' && limit === 1)) return 'this threshold always passes';
+  return isRate && operator === '<' && limit === 1 && unit === undefined ? '1 means 100 %, so this fails only at a rate of 100 %' : null;
 }
 
 function checkUnit(metric: string, measured: MetricUnit, { unit }: ThresholdExpression): Problem | null {
@@ -174,7 +192,7 @@ function checkUnit(metric: string, measured: MetricUnit, { unit }: ThresholdExpr
 }
 
 /** Whether an observed value satisfies the threshold. */
-export function holds(operator: Operator, observed: number, limit: number): boolean {
+export function satisfiesThreshold(operator: Operator, observed: number, limit: number): boolean {
   switch (operator) {
     case '<':
       return observed < limit;

@@ -2,15 +2,15 @@
 // from all samples. It also extracts the error counts by cause. timeline-report.ts uses both.
 
 import type { Histogram } from './histogram.ts';
-import { createHistogram, release } from './histogram.ts';
+import { createHistogram, releaseHistogram } from './histogram.ts';
 import type { TimelineReport } from './summary-types.ts';
-import { addTrendCell, type Point, type Timeline } from './timeline.ts';
+import { addTrendCell, type Timeline, type TimelinePoint } from './timeline.ts';
 
 /** The group name under which `metrics` holds the combination of all groups. */
 export const ALL_GROUPS = '*';
 
 /** Merges one point's histograms for these rollups. Returns null if none has a sample. */
-export function mergedTrend(point: Point | undefined, rollups: readonly string[]): Histogram | null {
+export function mergedTrend(point: TimelinePoint | undefined, rollups: readonly string[]): Histogram | null {
   let merged: Histogram | null = null;
   for (const rollup of rollups) {
     const cell = point?.cells.get(rollup);
@@ -25,16 +25,16 @@ export function mergedTrend(point: Point | undefined, rollups: readonly string[]
  * Applies `read` to the result of `mergedTrend` and releases the histogram, so `read` must not retain it. A report does
  * this for every metric and second.
  */
-export function readTrend<T>(point: Point | undefined, rollups: readonly string[], read: (histogram: Histogram) => T): T | null {
+export function readTrend<T>(point: TimelinePoint | undefined, rollups: readonly string[], read: (histogram: Histogram) => T): T | null {
   const histogram = mergedTrend(point, rollups);
   if (histogram === null) return null;
   const found = read(histogram);
-  release(histogram);
+  releaseHistogram(histogram);
   return found;
 }
 
 /** Merges one point's rates for these rollups. Returns null if none has a sample. */
-export function mergedRate(point: Point | undefined, rollups: readonly string[]): { pass: number; total: number } | null {
+export function mergedRate(point: TimelinePoint | undefined, rollups: readonly string[]): { pass: number; total: number } | null {
   let merged: { pass: number; total: number } | null = null;
   for (const rollup of rollups) {
     const cell = point?.cells.get(rollup);
@@ -58,7 +58,7 @@ export function sharedMetrics(rollups: ReadonlySet<string>): Map<string, string[
 }
 
 /** Returns errors per second by side, group and cause. Causes without errors in these points are omitted. */
-export function causeColumns({ causes, stepS }: Timeline, points: readonly (Point | undefined)[]): TimelineReport['causes'] {
+export function causeColumns({ causes, stepS }: Timeline, points: readonly (TimelinePoint | undefined)[]): TimelineReport['causes'] {
   return [...causes].sort().flatMap((key) => {
     const counts = points.map((point) => {
       const cell = point?.cells.get(key);

@@ -7,11 +7,11 @@ import type { Infer } from './schemas/builders.ts';
 import type { heatMapSchema } from './schemas/timeline.ts';
 import { hostColumns } from './summary-hosts.ts';
 import type { TimelineReport } from './summary-types.ts';
-import type { Point, PointCell } from './timeline.ts';
+import type { PointCell, TimelinePoint } from './timeline.ts';
 import { ALL_GROUPS, causeColumns, mergedRate, readTrend, sharedMetrics } from './timeline-merged.ts';
 
 type MetricColumns = TimelineReport['metrics'][number];
-type Points = readonly (Point | undefined)[];
+type Points = readonly (TimelinePoint | undefined)[];
 
 /** Returns the columns of one metric, merged over the given rollups: one group or all groups. */
 function metricColumns(
@@ -20,18 +20,18 @@ function metricColumns(
   rollups: readonly string[],
   stepS: number,
 ): MetricColumns {
-  const first = (point: Point | undefined): PointCell | undefined => {
+  const first = (point: TimelinePoint | undefined): PointCell | undefined => {
     for (const rollup of rollups) if (point?.cells.has(rollup)) return point.cells.get(rollup);
     return undefined;
   };
   const kind = first(points.find((point) => first(point) !== undefined))?.kind ?? 'counter';
   if (kind === 'trend') {
     // Decode one histogram at a time, because an hour of them takes hundreds of megabytes.
-    const figuresOf = (one: Histogram) => {
+    const statisticsOf = (one: Histogram) => {
       const [p50, p95, p99] = [50, 95, 99].map((percentile) => valueAtPercentile(one, percentile));
       return { perS: one.count / stepS, p50, p95, p99, max: one.maxUnits / UNITS_PER_VALUE };
     };
-    const rows = points.map((point) => readTrend(point, rollups, figuresOf));
+    const rows = points.map((point) => readTrend(point, rollups, statisticsOf));
     const column = (figure: 'perS' | 'p50' | 'p95' | 'p99' | 'max'): (number | null)[] => rows.map((row) => row?.[figure] ?? null);
     return { ...name, kind, perS: column('perS'), p50: column('p50'), p95: column('p95'), p99: column('p99'), max: column('max') };
   }
@@ -69,13 +69,13 @@ function* allColumns(
 }
 
 /** A time range relative to T0. It selects the points that end after `fromMs` and no later than `untilMs`. */
-export interface Stretch {
+export interface TimelineRange {
   readonly fromMs?: number | undefined;
   readonly untilMs?: number;
 }
 
 /** Returns the keys of the points in a range, in order. */
-export function keysOf({ timeline }: Aggregate, t0SwarmMs: number, { fromMs, untilMs }: Stretch): number[] {
+export function timelineKeys({ timeline }: Aggregate, t0SwarmMs: number, { fromMs, untilMs }: TimelineRange): number[] {
   const stepMs = timeline.stepS * 1000;
   const from = fromMs ?? Number.NEGATIVE_INFINITY;
   const until = untilMs ?? Number.POSITIVE_INFINITY;
@@ -100,20 +100,20 @@ export const HEAT_BOUNDS_MS = [
 export type HeatColumns = Infer<typeof heatMapSchema>;
 
 /** Returns a heat map per group for each of the given latency trends. */
-export function heatColumns(aggregate: Aggregate, metrics: readonly string[], t0SwarmMs: number, stretch: Stretch = {}): HeatColumns[] {
-  const points = keysOf(aggregate, t0SwarmMs, stretch).map((key) => aggregate.timeline.points.get(key));
+export function heatColumns(aggregate: Aggregate, metrics: readonly string[], t0SwarmMs: number, range: TimelineRange = {}): HeatColumns[] {
+  const points = timelineKeys(aggregate, t0SwarmMs, range).map((key) => aggregate.timeline.points.get(key));
   return metrics.flatMap((metric) => {
     const rollups = [...aggregate.timeline.rollups].filter((rollup) => rollup.startsWith(`${metric}\u001f`)).sort();
     return rollups.map((rollup) => ({
       metric,
       group: rollup.slice(metric.length + 1),
       boundsMs: HEAT_BOUNDS_MS,
-      rows: points.map((point) => readTrend(point, [rollup], bandsOf) ?? []),
+      rows: points.map((point) => readTrend(point, [rollup], bucketCounts) ?? []),
     }));
   });
 }
 
-function bandsOf(histogram: Histogram): number[] {
+function bucketCounts(histogram: Histogram): number[] {
   if (histogram.count === 0) return [];
   const bands = new Array<number>(HEAT_BOUNDS_MS.length + 1).fill(0);
   let band = 0;
@@ -140,15 +140,15 @@ export function timelineReport(...given: Parameters<typeof timelineInSteps>): Ti
 export function* timelineInSteps(
   aggregate: Aggregate,
   t0SwarmMs: number,
-  stretch: Stretch = {},
+  range: TimelineRange = {},
   plannedAt: PlannedAt | null = null,
 ): Generator<void, TimelineReport> {
   const { points: byKey, stepS, rollups } = aggregate.timeline;
   const stepMs = stepS * 1000;
-  const keys = keysOf(aggregate, t0SwarmMs, stretch);
+  const keys = timelineKeys(aggregate, t0SwarmMs, range);
   const points = keys.map((key) => byKey.get(key));
   const groups = [...aggregate.groups.keys()].sort().map((group) => {
-    const column = (read: (load: NonNullable<ReturnType<Point['load']['get']>>) => number): number[] =>
+    const column = (read: (load: NonNullable<ReturnType<TimelinePoint['load']['get']>>) => number): number[] =>
       points.map((point) => {
         const load = point?.load.get(group);
         return load === undefined ? 0 : read(load);

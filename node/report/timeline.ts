@@ -3,12 +3,21 @@
 // one-hour run. Merging loses only time resolution, and the result does not depend on the order in which windows
 // arrive. Older points are kept encoded, and a late window decodes its point again.
 
-import { createHistogram, type Extremes, encode, extremesOf, type Histogram, merge, mergeEncoded, release } from './histogram.ts';
-import { rememberedKeys } from './series.ts';
-import { joinMeetings, type MeetingBits } from './session-rows.ts';
+import {
+  createHistogram,
+  type Extremes,
+  encodeHistogram,
+  extremesOf,
+  type Histogram,
+  mergeEncoded,
+  mergeHistograms,
+  releaseHistogram,
+} from './histogram.ts';
+import { memoizeKeys } from './series.ts';
+import { type MeetingBits, mergeMeetingBits } from './session-rows.ts';
 import type { ErrorCount, GroupLoad, SeriesData } from './stats-types.ts';
 
-export const TIMELINE_BOUNDS = {
+export const TIMELINE_LIMITS = {
   /** One hour at 1 s. Each metric and group costs about 0.5 kB per point, so 20 of them take 36 MB. */
   pointsMax: 3600,
   /** Maximum number of metric and group pairs with a time series. Others have only run totals, and are counted. */
@@ -23,11 +32,11 @@ const OPEN_POINTS = 32;
  * When the step doubles, neighboring encoded histograms are only listed together, and this many points are merged with
  * each new point. Merging all at once would block a large swarm's coordinator for longer than its lease.
  */
-const JOINS_A_POINT = 4;
+const MERGES_PER_POINT = 4;
 
-type Packed = { readonly bytes: Uint8Array; readonly extremes: Extremes };
+type EncodedHistogram = { readonly bytes: Uint8Array; readonly extremes: Extremes };
 export type PointCell =
-  | { readonly kind: 'trend'; open: Histogram | null; packed: readonly Packed[] }
+  | { readonly kind: 'trend'; open: Histogram | null; packed: readonly EncodedHistogram[] }
   | { readonly kind: 'counter'; sum: number }
   | { readonly kind: 'rate'; pass: number; total: number };
 
@@ -40,7 +49,7 @@ export interface PointLoad {
   failed: number;
 }
 
-export interface Point {
+export interface TimelinePoint {
   readonly cells: Map<string, PointCell>;
   readonly load: Map<string, PointLoad>;
   meetings?: MeetingBits;
@@ -53,10 +62,10 @@ export interface Timeline {
   /** Duration of a point, in seconds. */
   stepS: number;
   /** Keyed by floor(swarm second / stepS). */
-  points: Map<number, Point>;
+  points: Map<number, TimelinePoint>;
   newest: number;
   /** Points whose cells may still have several encoded histograms. */
-  unjoined: Point[];
+  unjoined: TimelinePoint[];
   readonly rollups: Set<string>;
   rollupsRefused: number;
   /** Keys of the cells that count errors by cause. */
@@ -65,9 +74,9 @@ export interface Timeline {
   readonly traces: Set<string>;
 }
 
-export const createTimeline = (bounds: Partial<{ pointsMax: number; rollupsMax: number }> = {}): Timeline => ({
-  pointsMax: bounds.pointsMax ?? TIMELINE_BOUNDS.pointsMax,
-  rollupsMax: bounds.rollupsMax ?? TIMELINE_BOUNDS.rollupsMax,
+export const createTimeline = (limits: Partial<{ pointsMax: number; rollupsMax: number }> = {}): Timeline => ({
+  pointsMax: limits.pointsMax ?? TIMELINE_LIMITS.pointsMax,
+  rollupsMax: limits.rollupsMax ?? TIMELINE_LIMITS.rollupsMax,
   stepS: 1,
   points: new Map(),
   newest: Number.NEGATIVE_INFINITY,
@@ -78,8 +87,8 @@ export const createTimeline = (bounds: Partial<{ pointsMax: number; rollupsMax: 
   traces: new Set(),
 });
 
-export const rollupKey = rememberedKeys((metric: string, group) => `${metric}\u001f${group}`);
-const createPoint = (): Point => ({ cells: new Map(), load: new Map(), isPacked: false });
+export const rollupKey = memoizeKeys((metric: string, group) => `${metric}\u001f${group}`);
+const createPoint = (): TimelinePoint => ({ cells: new Map(), load: new Map(), isPacked: false });
 
 function openHistogram(cell: Extract<PointCell, { kind: 'trend' }>): Histogram {
   if (cell.open === null) {
@@ -90,13 +99,13 @@ function openHistogram(cell: Extract<PointCell, { kind: 'trend' }>): Histogram {
   return cell.open;
 }
 
-function packPoint(point: Point): void {
+function encodePoint(point: TimelinePoint): void {
   for (const cell of point.cells.values()) {
     if (cell.kind !== 'trend' || (cell.open === null && cell.packed.length < 2)) continue;
     const histogram = openHistogram(cell);
-    cell.packed = [{ bytes: encode(histogram), extremes: extremesOf(histogram) }];
+    cell.packed = [{ bytes: encodeHistogram(histogram), extremes: extremesOf(histogram) }];
     cell.open = null;
-    release(histogram);
+    releaseHistogram(histogram);
   }
   point.isPacked = true;
 }
@@ -104,11 +113,11 @@ function packPoint(point: Point): void {
 /** Adds a trend cell's content to `into`. */
 export function addTrendCell(into: Histogram, cell: PointCell): void {
   if (cell.kind !== 'trend') return;
-  if (cell.open !== null) merge(into, cell.open);
+  if (cell.open !== null) mergeHistograms(into, cell.open);
   else for (const { bytes, extremes } of cell.packed) mergeEncoded(into, bytes, extremes);
 }
 
-export function addCell(point: Point, key: string, data: SeriesData): void {
+export function addCell(point: TimelinePoint, key: string, data: SeriesData): void {
   const found = point.cells.get(key);
   switch (data.kind) {
     case 'trend': {
@@ -139,7 +148,7 @@ export function addCell(point: Point, key: string, data: SeriesData): void {
   }
 }
 
-function loadCell(point: Point, group: string): PointLoad {
+function loadCell(point: TimelinePoint, group: string): PointLoad {
   const found = point.load.get(group);
   if (found !== undefined) return found;
   const made: PointLoad = { ownedMs: 0, activeMs: 0, started: 0, finished: 0, failed: 0 };
@@ -148,8 +157,8 @@ function loadCell(point: Point, group: string): PointLoad {
 }
 
 /** Both points must be encoded. */
-function mergePoints(into: Point, from: Point): void {
-  if (from.meetings !== undefined) into.meetings = joinMeetings(into.meetings, from.meetings);
+function mergePoints(into: TimelinePoint, from: TimelinePoint): void {
+  if (from.meetings !== undefined) into.meetings = mergeMeetingBits(into.meetings, from.meetings);
   for (const [key, cell] of from.cells) {
     const target = into.cells.get(key);
     if (target === undefined) into.cells.set(key, cell);
@@ -171,13 +180,13 @@ function mergePoints(into: Point, from: Point): void {
 }
 
 /** Encodes all points, which only reduces their memory use. */
-export function packTimeline({ points }: Timeline): void {
-  for (const point of points.values()) if (!point.isPacked) packPoint(point);
+export function compactTimeline({ points }: Timeline): void {
+  for (const point of points.values()) if (!point.isPacked) encodePoint(point);
 }
 
 function doubleStep(timeline: Timeline): void {
-  packTimeline(timeline);
-  const points = new Map<number, Point>();
+  compactTimeline(timeline);
+  const points = new Map<number, TimelinePoint>();
   for (const [key, point] of timeline.points) {
     const wider = Math.floor(key / 2);
     const target = points.get(wider);
@@ -190,16 +199,16 @@ function doubleStep(timeline: Timeline): void {
   timeline.newest = Math.floor(timeline.newest / 2);
 }
 
-export function pointAt(timeline: Timeline, atMs: number): Point {
+export function pointAt(timeline: Timeline, atMs: number): TimelinePoint {
   const key = Math.floor(atMs / (1000 * timeline.stepS));
   const found = timeline.points.get(key);
   if (found !== undefined) return found;
   const made = createPoint();
   timeline.points.set(key, made);
-  for (const point of timeline.unjoined.splice(0, JOINS_A_POINT)) packPoint(point);
+  for (const point of timeline.unjoined.splice(0, MERGES_PER_POINT)) encodePoint(point);
   if (key > timeline.newest) {
     timeline.newest = key;
-    for (const [other, point] of timeline.points) if (!point.isPacked && other < key - OPEN_POINTS) packPoint(point);
+    for (const [other, point] of timeline.points) if (!point.isPacked && other < key - OPEN_POINTS) encodePoint(point);
   }
   if (timeline.points.size <= timeline.pointsMax) return made;
   while (timeline.points.size > timeline.pointsMax) doubleStep(timeline);
@@ -223,7 +232,7 @@ export function addToTimeline(timeline: Timeline, startMs: number, metric: strin
 /** Adds the errors of one cause, in addition to the total that `addToTimeline` counts. */
 export function addCauseToTimeline(timeline: Timeline, startMs: number, { side, group, cause, count }: Omit<ErrorCount, 'example'>): void {
   const keyOf = (name: string): string => `\u001f${side}\u001f${group}\u001f${name}`;
-  const isFull = !timeline.causes.has(keyOf(cause)) && timeline.causes.size >= TIMELINE_BOUNDS.causesMax;
+  const isFull = !timeline.causes.has(keyOf(cause)) && timeline.causes.size >= TIMELINE_LIMITS.causesMax;
   const key = keyOf(isFull ? 'other' : cause);
   timeline.causes.add(key);
   addCell(pointAt(timeline, startMs), key, { kind: 'counter', sum: count });

@@ -16,7 +16,7 @@ export const plural = (count: number, noun: string): string => `${formatCount(co
  * Formats a truncated list such as `a, b and 3 more`. `more` formats the number of omitted items. `count` is the total
  * number of items, if `texts` holds only some of them.
  */
-export const firstFew = (texts: readonly string[], shown: number, more: (rest: number) => string, count = texts.length): string =>
+export const truncatedList = (texts: readonly string[], shown: number, more: (rest: number) => string, count = texts.length): string =>
   `${texts.slice(0, shown).join(', ')}${count > shown ? more(count - shown) : ''}`;
 
 /** Three significant figures without an exponent: 0.123, 1.23, 12.3, 123, 1,234. */
@@ -74,8 +74,8 @@ export const formatOffset = (ms: number): string => `${ms <= -500 ? '−' : ''}$
 export const formatChangePercent = (ratio: number): string => (ratio * 100 < 10 ? (ratio * 100).toFixed(1) : formatCount(ratio * 100));
 
 /** Formats a ratio from 0 to 1 as a percentage. A value that is not exactly 0 or 100 % is never rounded to either. */
-export function formatPercent(share: number): string {
-  const percent = share * 100;
+export function formatPercent(ratio: number): string {
+  const percent = ratio * 100;
   if (percent === 0 || percent === 100) return `${percent} %`;
   if (percent > 0 && percent < 0.01) return '<0.01 %';
   if (percent < 100 && percent > 99.99) return '>99.99 %';
@@ -141,7 +141,7 @@ export function formatTiny(value: number, unit: MetricUnit): string | null {
 
 const DIGITS_MAX = 9;
 /** Normalizes the number in a text, so that 1 %, 1.0 % and 1.00 % compare as equal. */
-const readingOf = (text: string): string => text.replace(/^-?[\d,.]+/, (number) => `${Number(number.replaceAll(',', ''))}`);
+const normalized = (text: string): string => text.replace(/^-?[\d,.]+/, (number) => `${Number(number.replaceAll(',', ''))}`);
 
 /**
  * Formats a value that is compared with a limit. If it would look equal to the limit, digits are added until the
@@ -149,7 +149,7 @@ const readingOf = (text: string): string => text.replace(/^-?[\d,.]+/, (number) 
  */
 export function formatMeasured(value: number, limit: number, unit: MetricUnit): string {
   const text = formatValue(value, unit);
-  if (value === limit || readingOf(text) !== readingOf(formatValue(limit, unit))) return text;
+  if (value === limit || normalized(text) !== normalized(formatValue(limit, unit))) return text;
   const { perUnit, word } = PLAIN_UNITS[unit];
   for (let digits = 0; digits <= DIGITS_MAX; digits++) {
     const [whole = '', fraction] = (value * perUnit).toFixed(digits).split('.');

@@ -12,23 +12,23 @@ import type { NodeLossPolicy } from '../plan/plan-types.ts';
 import type { FaultCode, FaultReasons } from './impact/reasons.ts';
 import type { MissingLoad } from './missing-load.ts';
 import type { Outage } from './outages.ts';
-import type { Reason, ThresholdResult, Verdict } from './summary-types.ts';
+import type { ThresholdResult, Verdict, VerdictReason } from './summary-types.ts';
 import { TAINT_CAUSES, type TaintCause } from './taint-causes.ts';
-import { firstFew, formatCount, formatDuration, formatPercent, plural } from './units.ts';
+import { formatCount, formatDuration, formatPercent, plural, truncatedList } from './units.ts';
 
 export const VERDICT_LIMITS = {
   /** Fraction of load windows that may be tainted. A one-second GC pause on one node in ten does not invalidate a minute. */
-  taintedShareMax: 0.05,
+  taintedFractionMax: 0.05,
   /** Fraction of due endpoint sessions that may fail to start, in addition to a tolerated node loss. */
-  shortfallShareMax: 0.02,
+  shortfallFractionMax: 0.02,
   /** Fraction of planned endpoint time that may be missing, because reassigning a lost node's load takes seconds. */
-  missingLoadShareMax: 0.1,
+  missingLoadFractionMax: 0.1,
   /** Fraction of a group's endpoints that may fail to join. */
-  failedShareMax: 0.1,
+  failedFractionMax: 0.1,
   /** Fraction of a group's endpoints that may leave while still waiting for a response. */
-  unansweredShareMax: 0.5,
+  unansweredFractionMax: 0.5,
   /** Fraction of the surviving nodes' windows that may be missing. Normally none is. */
-  missingShareMax: 0.001,
+  missingFractionMax: 0.001,
 } as const;
 
 export interface GroupVerdictFacts {
@@ -51,13 +51,13 @@ export interface GroupVerdictFacts {
   readonly unanswered: number;
   readonly outages: readonly Outage[];
   /** Description of the most frequent error, or empty if there was none. */
-  readonly trouble: string;
+  readonly errorSummary: string;
 }
 
 export interface VerdictFacts {
   readonly end: EndReason;
   readonly endMessage: string;
-  readonly endCause?: Reason['cause'];
+  readonly endCause?: VerdictReason['cause'];
   readonly madeAloneBy?: string | undefined;
   readonly piecedFrom?: readonly string[] | undefined;
   readonly thresholds: readonly ThresholdResult[];
@@ -85,7 +85,7 @@ export interface VerdictFacts {
   /** Number of generator errors, of any cause. */
   readonly generatorErrors: number;
   /** Description of their most frequent causes. */
-  readonly generatorTrouble: string;
+  readonly generatorErrorSummary: string;
   readonly teardownFailures: number;
   readonly faultsNotReverted: number;
   /** Undefined in runs without faults and scouts. */
@@ -101,7 +101,7 @@ export interface VerdictFacts {
 interface Row {
   readonly code: string;
   readonly when: (facts: VerdictFacts) => boolean;
-  readonly level: Reason['level'];
+  readonly level: VerdictReason['level'];
   readonly exit: ExitName;
   readonly message: (facts: VerdictFacts) => string;
   readonly cause?: (facts: VerdictFacts) => TaintCause | undefined;
@@ -116,38 +116,43 @@ const endedBy =
   (...reasons: EndReason[]) =>
   (facts: VerdictFacts): boolean =>
     reasons.includes(facts.end);
-const told =
+const withEndMessage =
   (text: string) =>
   (facts: VerdictFacts): string =>
     facts.endMessage === '' ? text : `${text}: ${facts.endMessage}`;
-const toleratedShare = ({ onNodeLoss }: VerdictFacts): number => (onNodeLoss.kind === 'tolerate' ? onNodeLoss.percent / 100 : 0);
+const toleratedFraction = ({ onNodeLoss }: VerdictFacts): number => (onNodeLoss.kind === 'tolerate' ? onNodeLoss.percent / 100 : 0);
 
 const isShortBy = ({ livesDue, livesStarted, lostOnPurposeShare = 0 }: GroupVerdictFacts, share: number): boolean =>
   livesDue - livesStarted > livesDue * (share + lostOnPurposeShare);
 
 /** Returns the groups with more unstarted sessions than the loss policy and the shortfall limit allow. */
 function shortGroups(facts: VerdictFacts): readonly GroupVerdictFacts[] {
-  const share = toleratedShare(facts) + VERDICT_LIMITS.shortfallShareMax;
+  const share = toleratedFraction(facts) + VERDICT_LIMITS.shortfallFractionMax;
   return facts.groups.filter((group) => isShortBy(group, share));
 }
 
 /** Returns the groups whose unstarted sessions the loss policy tolerates, and that have no missing load time to report instead. */
-function givenAway(facts: VerdictFacts): readonly GroupVerdictFacts[] {
+function toleratedShortGroups(facts: VerdictFacts): readonly GroupVerdictFacts[] {
   const short = new Set(shortGroups(facts));
-  return facts.groups.filter((group) => !short.has(group) && group.missing === null && isShortBy(group, VERDICT_LIMITS.shortfallShareMax));
+  return facts.groups.filter(
+    (group) => !short.has(group) && group.missing === null && isShortBy(group, VERDICT_LIMITS.shortfallFractionMax),
+  );
 }
 
 const startedText = (groups: readonly GroupVerdictFacts[]): string =>
-  each(groups, ({ group, livesDue, livesStarted }) => `${formatPercent(livesStarted / livesDue)} of the planned endpoints of ${group}`);
+  describeGroups(
+    groups,
+    ({ group, livesDue, livesStarted }) => `${formatPercent(livesStarted / livesDue)} of the planned endpoints of ${group}`,
+  );
 
 /** Returns the groups with missing load, either above the limit or within it. */
 function missingGroups(facts: VerdictFacts, isTooMuch: boolean): readonly GroupVerdictFacts[] {
-  const share = toleratedShare(facts) + VERDICT_LIMITS.missingLoadShareMax;
+  const share = toleratedFraction(facts) + VERDICT_LIMITS.missingLoadFractionMax;
   return facts.groups.filter(({ missing }) => missing !== null && missing.share > share === isTooMuch);
 }
 
 function missingText(facts: VerdictFacts, isTooMuch: boolean): string {
-  const load = each(missingGroups(facts, isTooMuch), ({ group, missing }) => {
+  const load = describeGroups(missingGroups(facts, isTooMuch), ({ group, missing }) => {
     const { share, seconds, endpoints } = missing as MissingLoad;
     return `${formatPercent(share)} of the planned load of ${group} (up to ${plural(endpoints, 'endpoint')}, ${plural(seconds, 'second')})`;
   });
@@ -156,20 +161,20 @@ function missingText(facts: VerdictFacts, isTooMuch: boolean): string {
 
 function originText({ madeAloneBy, piecedFrom }: VerdictFacts): string {
   if (piecedFrom === undefined) return `only the data that ${madeAloneBy} had`;
-  return `the windows of ${firstFew(piecedFrom, 5, (rest) => ` and ${rest} more`)}, whose last seconds may be missing`;
+  return `the windows of ${truncatedList(piecedFrom, 5, (rest) => ` and ${rest} more`)}, whose last seconds may be missing`;
 }
 
 /** Returns the groups in which the target rejected too many endpoints. */
-const refusedGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts[] =>
+const rejectedGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts[] =>
   groups.filter(
     ({ livesStarted, livesFailed, targetErrors = livesFailed }) =>
-      Math.min(livesFailed, targetErrors) > livesStarted * VERDICT_LIMITS.failedShareMax,
+      Math.min(livesFailed, targetErrors) > livesStarted * VERDICT_LIMITS.failedFractionMax,
   );
 
-function refusedText({ group, type, livesStarted, livesFailed, trouble }: GroupVerdictFacts): string {
+function rejectedText({ group, type, livesStarted, livesFailed, errorSummary }: GroupVerdictFacts): string {
   // An HTTP endpoint counts as joined after its first successful request, and nothing disconnects it.
   const outcome = type === 'http' ? 'had no successful request' : 'failed to join or were disconnected';
-  return `group ${group}: ${formatCount(livesFailed)} of ${plural(livesStarted, 'endpoint')} ${outcome}: ${trouble}`;
+  return `group ${group}: ${formatCount(livesFailed)} of ${plural(livesStarted, 'endpoint')} ${outcome}: ${errorSummary}`;
 }
 
 const lastOutage = ({ outages }: GroupVerdictFacts): Outage | undefined => outages.find(({ toMs }) => toMs === null);
@@ -179,7 +184,7 @@ const stalledGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts[] =
   groups.filter(
     (group) =>
       lastOutage(group) !== undefined ||
-      group.unanswered > Math.max(group.activePeakPlanned, group.livesStarted) * VERDICT_LIMITS.unansweredShareMax,
+      group.unanswered > Math.max(group.activePeakPlanned, group.livesStarted) * VERDICT_LIMITS.unansweredFractionMax,
   );
 
 const under = (fault: string | undefined): string => (fault === undefined ? '' : ` during the fault ${fault}`);
@@ -197,16 +202,16 @@ const interruptedGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts
 function interruptedText({ group, outages }: GroupVerdictFacts): string {
   const passed = outages.filter(({ toMs }) => toMs !== null);
   const spans = passed.map(({ fromMs, toMs, fault }) => `from ${formatDuration(fromMs)} to ${formatDuration(toMs ?? 0)}${under(fault)}`);
-  return `group ${group} ${firstFew(spans, 3, (rest) => ` and ${rest} more times`)}`;
+  return `group ${group} ${truncatedList(spans, 3, (rest) => ` and ${rest} more times`)}`;
 }
 
 /** Describes the first few groups. */
-function each(groups: readonly GroupVerdictFacts[], textOf: (group: GroupVerdictFacts) => string, separator = ', '): string {
+function describeGroups(groups: readonly GroupVerdictFacts[], textOf: (group: GroupVerdictFacts) => string, separator = ', '): string {
   const shown = groups.slice(0, 3).map(textOf);
   return [...shown, ...(groups.length > shown.length ? [`and ${plural(groups.length - shown.length, 'more group')}`] : [])].join(separator);
 }
 
-const missingShare = (facts: VerdictFacts): number => facts.windowsMissing / Math.max(1, facts.windows + facts.windowsMissing);
+const missingWindowFraction = (facts: VerdictFacts): number => facts.windowsMissing / Math.max(1, facts.windows + facts.windowsMissing);
 
 function lossOutcome({ onNodeLoss: policy, nodesLostUnderLoad }: VerdictFacts): string {
   // A node that is declared lost only after the load has ended has nothing to reassign.
@@ -219,7 +224,7 @@ function notMet({ thresholds, end }: VerdictFacts): ThresholdResult[] {
   return thresholds.filter(({ state }) => state === 'fail' || (state === 'no-samples' && end === 'completed'));
 }
 
-function crossed(facts: VerdictFacts): string {
+function failedThresholdsText(facts: VerdictFacts): string {
   const failed = notMet(facts);
   const names = failed.map(
     ({ selector, expression, state, why = state === 'no-samples' ? 'no samples' : '' }) =>
@@ -245,7 +250,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: endedBy('internal-fault'),
     level: 'fail',
     exit: 'internalFault',
-    message: told('quilt-swarm itself failed'),
+    message: withEndMessage('quilt-swarm itself failed'),
   },
   {
     code: 'fault-not-reverted',
@@ -254,20 +259,20 @@ export const VERDICT_TABLE: readonly Row[] = [
     exit: 'faultNotReverted',
     message: (facts) => `${plural(facts.faultsNotReverted, 'fault')} could not be reverted and may still affect the target`,
   },
-  { code: 'setup-failed', when: endedBy('setup-failed'), level: 'fail', exit: 'setupFailed', message: told('setup failed') },
+  { code: 'setup-failed', when: endedBy('setup-failed'), level: 'fail', exit: 'setupFailed', message: withEndMessage('setup failed') },
   {
     code: 'unplaceable',
     when: endedBy('unplaceable'),
     level: 'fail',
     exit: 'capacityNeverReached',
-    message: told('the load could not be assigned to the available nodes'),
+    message: withEndMessage('the load could not be assigned to the available nodes'),
   },
   {
     code: 'capacity-never-reached',
     when: endedBy('capacity-never-reached'),
     level: 'fail',
     exit: 'capacityNeverReached',
-    message: told('the expected nodes did not join'),
+    message: withEndMessage('the expected nodes did not join'),
   },
   {
     code: 'contract-broken',
@@ -277,75 +282,81 @@ export const VERDICT_TABLE: readonly Row[] = [
     message: (facts) =>
       facts.contractBreaks > 0
         ? `endpoint programs violated their contract ${facts.contractBreaks === 1 ? 'once' : `${formatCount(facts.contractBreaks)} times`}`
-        : told('an endpoint program violated its contract')(facts),
+        : withEndMessage('an endpoint program violated its contract')(facts),
   },
   {
     code: 'quorum-lost',
     when: endedBy('quorum-lost'),
     level: 'fail',
     exit: 'quorumLost',
-    message: told('quorum was lost: a majority of the nodes became unreachable'),
+    message: withEndMessage('quorum was lost: a majority of the nodes became unreachable'),
   },
   {
     code: 'coordinator-lost',
     when: endedBy('coordinator-lost'),
     level: 'fail',
     exit: 'quorumLost',
-    message: told('the coordinator was lost'),
+    message: withEndMessage('the coordinator was lost'),
   },
   {
     code: 'node-lost',
     when: endedBy('node-lost'),
     level: 'fail',
     exit: 'abortedBySwarm',
-    message: told('more nodes were lost than the policy allows'),
+    message: withEndMessage('more nodes were lost than the policy allows'),
   },
   {
     code: 'aborted-by-scenario',
     when: endedBy('aborted-by-scenario'),
     level: 'fail',
     exit: 'abortedByScenario',
-    message: told('the scenario aborted the run'),
+    message: withEndMessage('the scenario aborted the run'),
   },
   {
     code: 'aborted-by-threshold',
     when: endedBy('aborted-by-threshold'),
     level: 'fail',
     exit: 'thresholdFailed',
-    message: told('a threshold with abortOnFail failed'),
+    message: withEndMessage('a threshold with abortOnFail failed'),
   },
   {
     code: 'wall-limit',
     when: endedBy('wall-limit'),
     level: 'fail',
     exit: 'budgetReached',
-    message: told('the time limit of the run was reached'),
+    message: withEndMessage('the time limit of the run was reached'),
   },
   {
     code: 'cost-limit',
     when: endedBy('cost-limit'),
     level: 'fail',
     exit: 'budgetReached',
-    message: told('the cost limit of the run was reached'),
+    message: withEndMessage('the cost limit of the run was reached'),
   },
-  { code: 'stopped', when: endedBy('stopped'), level: 'fail', exit: 'stoppedByOperator', message: told('the run was stopped early') },
+  {
+    code: 'stopped',
+    when: endedBy('stopped'),
+    level: 'fail',
+    exit: 'stoppedByOperator',
+    message: withEndMessage('the run was stopped early'),
+  },
   {
     code: 'not-in',
-    when: (facts) => facts.end === 'completed' && refusedGroups(facts).length > 0,
+    when: (facts) => facts.end === 'completed' && rejectedGroups(facts).length > 0,
     level: 'fail',
     exit: 'thresholdFailed',
-    message: (facts) => each(refusedGroups(facts), refusedText, '; '),
+    message: (facts) => describeGroups(rejectedGroups(facts), rejectedText, '; '),
   },
   {
     code: 'stopped-answering',
     when: (facts) => stalledGroups(facts).length > 0,
     level: 'fail',
     exit: 'thresholdFailed',
-    message: (facts) => `the target stopped serving ${each(stalledGroups(facts), stalledText)}`,
+    message: (facts) => `the target stopped serving ${describeGroups(stalledGroups(facts), stalledText)}`,
   },
   {
     code: 'tainted',
-    when: (facts) => facts.taintedShare > VERDICT_LIMITS.taintedShareMax,
+    when: (facts) => facts.taintedShare > VERDICT_LIMITS.taintedFractionMax,
     level: 'taint',
     exit: 'generatorOverloaded',
     message: (facts) =>
@@ -354,7 +365,7 @@ export const VERDICT_TABLE: readonly Row[] = [
   },
   {
     code: 'windows-missing',
-    when: (facts) => missingShare(facts) > VERDICT_LIMITS.missingShareMax,
+    when: (facts) => missingWindowFraction(facts) > VERDICT_LIMITS.missingFractionMax,
     level: 'taint',
     exit: 'generatorOverloaded',
     message: (facts) => `${plural(facts.windowsMissing, 'window')} from surviving nodes never arrived, so the results are incomplete`,
@@ -387,7 +398,8 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => facts.generatorErrors > 0,
     level: 'taint',
     exit: 'generatorOverloaded',
-    message: (facts) => `${plural(facts.generatorErrors, 'error')} in the load generator, not in the target: ${facts.generatorTrouble}`,
+    message: (facts) =>
+      `${plural(facts.generatorErrors, 'error')} in the load generator, not in the target: ${facts.generatorErrorSummary}`,
   },
   faultRow('steady-not-back', 'thresholdFailed'),
   faultRow('not-steady', 'thresholdFailed'),
@@ -397,7 +409,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => notMet(facts).length > 0,
     level: 'fail',
     exit: 'thresholdFailed',
-    message: crossed,
+    message: failedThresholdsText,
   },
   {
     code: 'teardown-failed',
@@ -424,7 +436,7 @@ export const VERDICT_TABLE: readonly Row[] = [
     when: (facts) => interruptedGroups(facts).length > 0,
     level: 'note',
     exit: 'pass',
-    message: (facts) => `temporary outage: ${each(interruptedGroups(facts), interruptedText)}`,
+    message: (facts) => `temporary outage: ${describeGroups(interruptedGroups(facts), interruptedText)}`,
   },
   {
     code: 'no-thresholds',
@@ -456,10 +468,10 @@ export const VERDICT_TABLE: readonly Row[] = [
   },
   {
     code: 'some-load-short',
-    when: (facts) => facts.end === 'completed' && givenAway(facts).length > 0,
+    when: (facts) => facts.end === 'completed' && toleratedShortGroups(facts).length > 0,
     level: 'note',
     exit: 'pass',
-    message: (facts) => `only ${startedText(givenAway(facts))} were started, which the loss policy tolerates`,
+    message: (facts) => `only ${startedText(toleratedShortGroups(facts))} were started, which the loss policy tolerates`,
   },
   {
     code: 'nodes-lost',
@@ -481,18 +493,18 @@ export const VERDICT_TABLE: readonly Row[] = [
   },
   {
     code: 'some-tainted',
-    when: (facts) => facts.taintedShare > 0 && facts.taintedShare <= VERDICT_LIMITS.taintedShareMax,
+    when: (facts) => facts.taintedShare > 0 && facts.taintedShare <= VERDICT_LIMITS.taintedFractionMax,
     level: 'note',
     exit: 'pass',
     message: (facts) => `${formatPercent(facts.taintedShare)} of the seconds with load are tainted${because(facts.taintCause)}`,
   },
 ];
 
-export function judge(facts: VerdictFacts): Verdict {
+export function computeVerdict(facts: VerdictFacts): Verdict {
   const rows = VERDICT_TABLE.filter((row) => row.when(facts));
   const decisive = rows.find(({ level }) => level !== 'note');
   // Reasons are in table order. The first row that is not a note decides, and notes come last in the table.
-  const reasons = rows.map((row): Reason => {
+  const reasons = rows.map((row): VerdictReason => {
     const cause = row.code === facts.end ? facts.endCause : row.cause?.(facts);
     return { code: row.code, message: row.message(facts), level: row.level, ...(cause && { cause }) };
   });

@@ -16,7 +16,7 @@ import type { ErrorCount, GeneratorHealth, GroupLoad, Series, SeriesData, Tags, 
 /** Increment with any change of the layout, and keep a fixture of the old one in test/golden. */
 export const WINDOW_VERSION = 1;
 
-const BOUNDS = {
+const LIMITS = {
   /** Enough for one second of a node with many workers. A larger window is a bug or an attack. */
   bytesMax: 8 * 1024 * 1024,
   rowsMax: 50_000,
@@ -32,12 +32,12 @@ const SIDES = ['target', 'generator'] as const;
 type SeriesRow = readonly [metric: string, tags: readonly string[], kind: number, ...values: (number | Uint8Array)[]];
 
 /** A node must never write a window that another rejects, so text from external programs is truncated and NaN is replaced. */
-const clip = (text: string): string => text.slice(0, BOUNDS.textLengthMax);
+const clip = (text: string): string => text.slice(0, LIMITS.textLengthMax);
 const finite = (value: number): number => (Number.isFinite(value) ? value : 0);
 
 function flatTagsOf(tags: Tags): string[] {
   const flat: string[] = [];
-  for (const tag of Object.keys(tags).sort()) if (flat.length < 2 * BOUNDS.tagsMax) flat.push(clip(tag), clip(tags[tag]!));
+  for (const tag of Object.keys(tags).sort()) if (flat.length < 2 * LIMITS.tagsMax) flat.push(clip(tag), clip(tags[tag]!));
   return flat;
 }
 
@@ -81,7 +81,7 @@ function errorRows({ side, group, cause, count, example, fields }: ErrorCount): 
   if (fields === undefined) return [row];
   const text = JSON.stringify(fields);
   // Escaping can make even limited fields too long. The two that determine the diagnosis always fit.
-  const fitting = text.length < BOUNDS.textLengthMax ? text : JSON.stringify({ stage: fields.stage, code: fields.code });
+  const fitting = text.length < LIMITS.textLengthMax ? text : JSON.stringify({ stage: fields.stage, code: fields.code });
   return [row, [...key, 0, clip(fieldsMarker(example) + fitting)]];
 }
 
@@ -110,8 +110,8 @@ export function encodeWindow(window: Window): Uint8Array {
 const isNumber = (value: unknown): value is number => typeof value === 'number' && Number.isFinite(value);
 const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
 const isLevel = (value: unknown): value is number => isNumber(value) && value >= 0;
-const isText = (value: unknown): value is string => typeof value === 'string' && value.length <= BOUNDS.textLengthMax;
-const isRows = (value: unknown): value is readonly unknown[] => Array.isArray(value) && value.length <= BOUNDS.rowsMax;
+const isText = (value: unknown): value is string => typeof value === 'string' && value.length <= LIMITS.textLengthMax;
+const isRows = (value: unknown): value is readonly unknown[] => Array.isArray(value) && value.length <= LIMITS.rowsMax;
 const isTexts = (value: unknown): value is readonly string[] => isRows(value) && value.every(isText);
 
 /** A trie of alternating tag names and values that interns tag objects, because every window has the same tags. */
@@ -140,7 +140,7 @@ const tagsByList = new WeakMap<object, Tags>();
 function readTags(flat: unknown): Tags | null {
   const found = tagsByList.get(flat as object);
   if (found !== undefined) return found;
-  if (!isTexts(flat) || flat.length % 2 !== 0 || flat.length > 2 * BOUNDS.tagsMax) return null;
+  if (!isTexts(flat) || flat.length % 2 !== 0 || flat.length > 2 * LIMITS.tagsMax) return null;
   const tags = sharedTags(flat);
   if (Object.isFrozen(flat)) tagsByList.set(flat, tags);
   return tags;
@@ -249,29 +249,29 @@ function readRows<T>(rows: unknown, read: (row: unknown) => T | null): T[] | nul
   return result;
 }
 
-function refuse(message: string): { readonly ok: false; readonly problems: readonly Problem[] } {
+function invalidWindow(message: string): { readonly ok: false; readonly problems: readonly Problem[] } {
   return fail({ code: 'QUILT_BAD_WINDOW', message: `a window cannot be read: ${message}` });
 }
 
 export function decodeWindow(bytes: Uint8Array): Result<Window> {
-  if (bytes.length > BOUNDS.bytesMax) return refuse(`${bytes.length} bytes exceed the limit of ${BOUNDS.bytesMax}`);
+  if (bytes.length > LIMITS.bytesMax) return invalidWindow(`${bytes.length} bytes exceed the limit of ${LIMITS.bytesMax}`);
   let fields: unknown;
   try {
     fields = decodeCbor(bytes);
   } catch {
-    return refuse('not dag-cbor');
+    return invalidWindow('not dag-cbor');
   }
-  if (!Array.isArray(fields) || fields.length !== 8) return refuse('not a list of 8 fields');
+  if (!Array.isArray(fields) || fields.length !== 8) return invalidWindow('not a list of 8 fields');
   const [version, number, startMs, durationMs, rows, rowsOfErrors, health, loadRows] = fields as unknown[];
-  if (version !== WINDOW_VERSION) return refuse(`version ${String(version)}, expected ${WINDOW_VERSION}`);
-  if (!isCount(number) || number === 0 || !isNumber(startMs) || !isLevel(durationMs)) return refuse('invalid number or times');
+  if (version !== WINDOW_VERSION) return invalidWindow(`version ${String(version)}, expected ${WINDOW_VERSION}`);
+  if (!isCount(number) || number === 0 || !isNumber(startMs) || !isLevel(durationMs)) return invalidWindow('invalid number or times');
   const series = readRows(joinLayers(rows), readSeries);
-  if (series === null) return refuse('invalid series');
+  if (series === null) return invalidWindow('invalid series');
   const errors = readRows(rowsOfErrors, readError);
-  if (errors === null) return refuse('invalid errors');
+  if (errors === null) return invalidWindow('invalid errors');
   const readableHealth = readHealth(health);
-  if (readableHealth === null) return refuse('invalid health');
+  if (readableHealth === null) return invalidWindow('invalid health');
   const load = readRows(loadRows, readLoad);
-  if (load === null) return refuse('invalid load');
+  if (load === null) return invalidWindow('invalid load');
   return ok({ number, startMs, durationMs, series, errors: joinFields(errors), health: readableHealth, load });
 }

@@ -11,14 +11,17 @@ export interface DecodedWindow extends NodeWindow {
   readonly window: Window;
 }
 
-export interface GroupReading {
+export interface GroupReadOptions {
   /** Called before a window is decoded. A group with an unwanted window is skipped entirely. */
   readonly isWanted?: (node: string, number: number) => boolean;
   readonly onUnreadable?: (window: NodeWindow) => void;
 }
 
 /** Yields the complete groups in order. A raw window is a group of one. */
-export function* completeGroups(stored: Iterable<NodeWindow>, { isWanted, onUnreadable }: GroupReading = {}): Generator<DecodedWindow[]> {
+export function* completeGroups(
+  stored: Iterable<NodeWindow>,
+  { isWanted, onUnreadable }: GroupReadOptions = {},
+): Generator<DecodedWindow[]> {
   let open: DecodedWindow[] = [];
   let openSize = 0;
   for (const { node, frame } of stored) {

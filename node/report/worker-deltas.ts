@@ -2,7 +2,7 @@
 // so they are summed; all other metrics merge as they do over time. The order of the deltas does not matter.
 
 import { keptSample } from './error-sample.ts';
-import { createHistogram, encode, extremesOf, mergeEncoded } from './histogram.ts';
+import { createHistogram, encodeHistogram, extremesOf, mergeEncoded } from './histogram.ts';
 import { mergeData, seriesKey } from './series.ts';
 import type { ErrorCount, GroupLoad, Series, SeriesData } from './stats-types.ts';
 
@@ -26,7 +26,7 @@ export const levelsOf = ({ series, load }: WorkerDelta): WorkerDelta => ({
 function mergeTrends(parts: readonly Series[]): SeriesData {
   const histogram = createHistogram();
   for (const { data } of parts) if (data.kind === 'trend') mergeEncoded(histogram, data.histogram, data);
-  return { kind: 'trend', histogram: encode(histogram), ...extremesOf(histogram) };
+  return { kind: 'trend', histogram: encodeHistogram(histogram), ...extremesOf(histogram) };
 }
 
 function addData(left: SeriesData, right: SeriesData): SeriesData {

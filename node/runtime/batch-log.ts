@@ -7,7 +7,7 @@ import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { crc32 } from 'node:zlib';
 import { assert } from '../base/assert.ts';
-import type { Batch, Origin } from '../delivery/messages.ts';
+import type { BatchOrigin, WindowBatch } from '../delivery/messages.ts';
 import { decodeBatch, encodeBatch } from '../wire/delivery-codec.ts';
 
 const HEADER_BYTES = 8;
@@ -16,9 +16,9 @@ const RECORD_BYTES_MAX = 8 * 1024 * 1024;
 
 export interface BatchLog {
   /** Resolves when the batches are on disk, after one sync. Only one append may be in progress. */
-  append(batches: readonly Batch[]): Promise<void>;
+  append(batches: readonly WindowBatch[]): Promise<void>;
   /** Returns the encoded batches `first` to `last` of `origin`, which must be in the log. */
-  read(origin: Origin, first: number, last: number): Uint8Array[];
+  read(origin: BatchOrigin, first: number, last: number): Uint8Array[];
   close(): void;
 }
 
@@ -38,7 +38,7 @@ function readRecord(fd: number, position: number): Uint8Array | null {
   return isIntact ? new Uint8Array(body.buffer, body.byteOffset, body.length) : null;
 }
 
-function recordOf(batch: Batch): Uint8Array {
+function recordOf(batch: WindowBatch): Uint8Array {
   const body = encodeBatch(batch);
   const record = Buffer.allocUnsafe(HEADER_BYTES + body.byteLength);
   record.writeUInt32BE(body.byteLength, 0);
@@ -48,14 +48,14 @@ function recordOf(batch: Batch): Uint8Array {
 }
 
 /** Opens or creates the log and passes its batches to `replay` in the order of the file. Throws on an I/O error. */
-export function openBatchLog(path: string, replay: (batch: Batch) => void): BatchLog {
+export function openBatchLog(path: string, replay: (batch: WindowBatch) => void): BatchLog {
   const fd = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
   /** By origin, the position of each batch. */
-  const positions = new Map<Origin, number[]>();
+  const positions = new Map<BatchOrigin, number[]>();
   let sizeBytes = 0;
   let isFolderSynced = false;
 
-  const index = ({ origin }: Batch, recordBytes: number): void => {
+  const index = ({ origin }: WindowBatch, recordBytes: number): void => {
     const known = positions.get(origin) ?? [];
     positions.set(origin, known);
     known.push(sizeBytes);

@@ -11,7 +11,7 @@ import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import type { NodeId } from '../core/messages.ts';
 import { BUNDLE_BYTES_MAX, hashOf, readBytes } from './bundle.ts';
 
-export interface Blobs {
+export interface BlobStore {
   /** Stores the bytes and returns their hash. */
   put(bytes: Uint8Array): string;
   get(hash: string): Uint8Array | undefined;
@@ -27,7 +27,7 @@ const HASH_PATTERN = /^[0-9a-f]{64}$/;
 /** A request is a hash and a byte offset. An empty response at offset 0 means that the peer is busy. */
 const REQUEST_PATTERN = /^([0-9a-f]{64}) (\d{1,12})$/;
 /** Encrypting a chunk blocks the peer's event loop for about 20 ms. Smaller chunks would need more round trips. */
-export const PIECE_BYTES = 2 * 1024 * 1024;
+export const BLOB_CHUNK_BYTES = 2 * 1024 * 1024;
 
 /** Blobs up to this size are served without a concurrency limit, because finding another source would take longer than sending them. */
 const SMALL_BYTES_MAX = 64 * 1024;
@@ -36,7 +36,7 @@ const UPLOADS_MAX = 4;
 const SLOT_MS = 10_000;
 const LAST_SLOT_MS = 500;
 /** After this many uploads a peer's first request is declined even with a free slot, so that it tries its neighbors. */
-const UPLOADS_UNQUESTIONED = 8;
+const UPLOADS_BEFORE_DECLINING = 8;
 const DECLINED_MAX = 8192;
 
 /** Returns a function that decides whether a peer gets its chunk now. */
@@ -47,7 +47,7 @@ function createUploadSlots(nowMs: () => number): (peer: NodeId, isFirst: boolean
   return (peer, isFirst, isLast) => {
     for (const [holder, untilMs] of heldUntilMs) if (untilMs <= nowMs()) heldUntilMs.delete(holder);
     if (isFirst && !heldUntilMs.has(peer)) {
-      if (heldUntilMs.size >= UPLOADS_MAX || (uploads >= UPLOADS_UNQUESTIONED && !declined.has(peer))) {
+      if (heldUntilMs.size >= UPLOADS_MAX || (uploads >= UPLOADS_BEFORE_DECLINING && !declined.has(peer))) {
         if (declined.size >= DECLINED_MAX) declined.clear();
         declined.add(peer);
         return false;
@@ -62,7 +62,7 @@ function createUploadSlots(nowMs: () => number): (peer: NodeId, isFirst: boolean
 /** Returns the blob folder within a node's data folder. */
 export const blobsFolderOf = (dataFolder: string): string => join(dataFolder, 'blobs');
 
-export function createBlobs(folder: string, requestBlob: BlobRequest, nowMs: () => number): Blobs {
+export function createBlobStore(folder: string, requestBlob: BlobRequest, nowMs: () => number): BlobStore {
   const mayUpload = createUploadSlots(nowMs);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
 
@@ -84,7 +84,7 @@ export function createBlobs(folder: string, requestBlob: BlobRequest, nowMs: () 
     return hashOf(bytes) === hash ? bytes : undefined;
   };
 
-  const ask = (peer: NodeId, words: string): Promise<Result<Uint8Array>> => requestBlob(peer, new TextEncoder().encode(words));
+  const sendRequest = (peer: NodeId, text: string): Promise<Result<Uint8Array>> => requestBlob(peer, new TextEncoder().encode(text));
 
   /** Returns null once the blob is stored, otherwise the problems. */
   const fetchFrom = async (peer: NodeId, hash: string): Promise<readonly Problem[] | null> => {
@@ -94,13 +94,13 @@ export function createBlobs(folder: string, requestBlob: BlobRequest, nowMs: () 
     const digest = createHash('sha256');
     try {
       for (let size = 0; size <= BUNDLE_BYTES_MAX * 2; ) {
-        const piece = await ask(peer, `${hash} ${size}`);
-        if (!piece.ok) return piece.problems;
-        if (size === 0 && piece.value.byteLength === 0) return [{ code: 'QUILT_BLOB_BUSY', message: `${peer} is busy with other uploads` }];
-        writeSync(file, piece.value);
-        digest.update(piece.value);
-        size += piece.value.byteLength;
-        if (piece.value.byteLength < PIECE_BYTES) break;
+        const chunk = await sendRequest(peer, `${hash} ${size}`);
+        if (!chunk.ok) return chunk.problems;
+        if (size === 0 && chunk.value.byteLength === 0) return [{ code: 'QUILT_BLOB_BUSY', message: `${peer} is busy with other uploads` }];
+        writeSync(file, chunk.value);
+        digest.update(chunk.value);
+        size += chunk.value.byteLength;
+        if (chunk.value.byteLength < BLOB_CHUNK_BYTES) break;
       }
       if (digest.digest('hex') !== hash)
         return [{ code: 'QUILT_BLOB_MISMATCH', message: `the data from ${peer} does not match the hash ${hash}` }];
@@ -121,9 +121,9 @@ export function createBlobs(folder: string, requestBlob: BlobRequest, nowMs: () 
       if (local !== undefined) return ok(local);
       const problems: Problem[] = [];
       for (const peer of peers) {
-        const wrong = await fetchFrom(peer, hash);
-        if (wrong === null) return ok(readBytes(join(folder, hash)));
-        problems.push(...wrong);
+        const failures = await fetchFrom(peer, hash);
+        if (failures === null) return ok(readBytes(join(folder, hash)));
+        problems.push(...failures);
       }
       return fail({ code: 'QUILT_BLOB_MISSING', message: `no peer has ${hash}` }, ...problems);
     },
@@ -133,17 +133,17 @@ export function createBlobs(folder: string, requestBlob: BlobRequest, nowMs: () 
       const path = join(folder, hash);
       const { size } = statSync(path);
       const from = Number(offset);
-      if (size > SMALL_BYTES_MAX && !mayUpload(peer, from === 0, from + PIECE_BYTES > size)) return new Uint8Array(0);
-      return pieceOf(path, from, Math.max(0, Math.min(PIECE_BYTES, size - from)));
+      if (size > SMALL_BYTES_MAX && !mayUpload(peer, from === 0, from + BLOB_CHUNK_BYTES > size)) return new Uint8Array(0);
+      return readChunk(path, from, Math.max(0, Math.min(BLOB_CHUNK_BYTES, size - from)));
     },
   };
 }
 
-function pieceOf(path: string, from: number, bytes: number): Uint8Array {
+function readChunk(path: string, from: number, bytes: number): Uint8Array {
   const file = openSync(path, 'r');
   try {
-    const piece = new Uint8Array(bytes);
-    return piece.subarray(0, readSync(file, piece, 0, bytes, from));
+    const chunk = new Uint8Array(bytes);
+    return chunk.subarray(0, readSync(file, chunk, 0, bytes, from));
   } finally {
     closeSync(file);
   }

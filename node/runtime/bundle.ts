@@ -97,7 +97,7 @@ export function readBytes(path: string): Uint8Array {
 }
 
 /** Makes slice() return a view. The decoder would otherwise make a second copy of every data file. */
-class Views extends Uint8Array<ArrayBuffer> {
+class ZeroCopyBytes extends Uint8Array<ArrayBuffer> {
   override slice(start?: number, end?: number): Uint8Array<ArrayBuffer> {
     return new Uint8Array(this.buffer, this.byteOffset + (start ?? 0), (end ?? this.length) - (start ?? 0));
   }
@@ -113,7 +113,7 @@ export function decodeBundle(bytes: Uint8Array): Result<Bundle> {
   const refused = (why: string) => fail({ code: 'QUILT_BUNDLE_BAD', message: `the scenario bundle is not usable: ${why}` });
   let value: Partial<Bundle>;
   try {
-    value = decode(new Views(bytes.buffer as ArrayBuffer, bytes.byteOffset, bytes.byteLength)) as Partial<Bundle>;
+    value = decode(new ZeroCopyBytes(bytes.buffer as ArrayBuffer, bytes.byteOffset, bytes.byteLength)) as Partial<Bundle>;
   } catch (error) {
     return refused((error as Error).message);
   }

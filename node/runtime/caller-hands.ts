@@ -3,71 +3,71 @@
 // cannot prolong it. Its effects end with the worker, so it can never be stuck.
 
 import { fail, ok, type Result } from '../base/errors.ts';
-import type { Hands } from '../goblin/hands.ts';
-import type { Outcome, Task } from '../goblin/types.ts';
+import type { FaultExecutor } from '../goblin/hands.ts';
+import type { FaultOutcome, FaultTask } from '../goblin/types.ts';
 import type { Fault } from '../plan/fault-types.ts';
 import type { ValidScenario } from '../plan/scenario-types.ts';
-import { groupsInTrouble, type Trouble, whoText } from '../plan/trouble.ts';
+import { affectedCallersText, affectedGroups, type ClientFault } from '../plan/trouble.ts';
 import type { RuntimeClock } from './components.ts';
 import { loadFaultTypes } from './fault-registry.ts';
 import type { WorkerPool } from './workers.ts';
 
-export interface CallerHandsInit {
+export interface ClientFaultExecutorInit {
   readonly clock: Pick<RuntimeClock, 'nowMs' | 'after'>;
   /** Returns null while this node has no worker pool. */
-  readonly pool: () => Pick<WorkerPool, 'trouble' | 'relieve'> | null;
+  readonly pool: () => Pick<WorkerPool, 'injectFault' | 'healFault'> | null;
   readonly scenario: () => ValidScenario | null;
 }
 
-interface Held {
-  readonly tell: (outcome: Outcome, atMs: number) => void;
+interface TrackedFault {
+  readonly onOutcome: (outcome: FaultOutcome, atMs: number) => void;
   isApplied: boolean;
   cancel: () => void;
 }
 
-export function createCallerHands({ clock, pool, scenario }: CallerHandsInit): Hands {
-  const tasks = new Map<string, Held>();
+export function createClientFaultExecutor({ clock, pool, scenario }: ClientFaultExecutorInit): FaultExecutor {
+  const tasks = new Map<string, TrackedFault>();
 
-  function end(id: string, outcome: Outcome, atMs = clock.nowMs()): void {
-    const held = tasks.get(id);
-    if (held === undefined) return;
+  function end(id: string, outcome: FaultOutcome, atMs = clock.nowMs()): void {
+    const tracked = tasks.get(id);
+    if (tracked === undefined) return;
     tasks.delete(id);
-    held.cancel();
-    held.tell(outcome, atMs);
+    tracked.cancel();
+    tracked.onOutcome(outcome, atMs);
   }
 
-  async function begin({ id, fault, seed, atMs: dueMs }: Task, held: Held): Promise<void> {
-    const trouble = await troubleOf(fault, scenario());
+  async function begin({ id, fault, seed, atMs: dueMs }: FaultTask, tracked: TrackedFault): Promise<void> {
+    const clientFault = await resolveClientFault(fault, scenario());
     if (!tasks.has(id)) return;
-    if (!trouble.ok) return end(id, { is: 'refused', why: whyNot(trouble) });
+    if (!clientFault.ok) return end(id, { is: 'refused', why: rejectionMessage(clientFault) });
     const workers = pool();
     if (workers === null) return end(id, { is: 'refused', why: 'this node generates no load' });
     const atMs = Math.max(dueMs, clock.nowMs());
     const untilMs = Math.max(atMs, dueMs + fault.forMs);
-    workers.trouble({ ...trouble.value, id, seed, atMs, untilMs });
-    held.cancel = clock.after(atMs - clock.nowMs(), () => {
-      held.isApplied = true;
-      held.cancel = clock.after(untilMs - clock.nowMs(), () => end(id, { is: 'healed' }, untilMs));
-      held.tell({ is: 'applied', touched: [whoText(trouble.value)] }, atMs);
+    workers.injectFault({ ...clientFault.value, id, seed, atMs, untilMs });
+    tracked.cancel = clock.after(atMs - clock.nowMs(), () => {
+      tracked.isApplied = true;
+      tracked.cancel = clock.after(untilMs - clock.nowMs(), () => end(id, { is: 'healed' }, untilMs));
+      tracked.onOutcome({ is: 'applied', touched: [affectedCallersText(clientFault.value)] }, atMs);
     });
   }
 
   function heal(id: string, why: string): void {
-    const held = tasks.get(id);
-    if (held === undefined) return;
-    pool()?.relieve(id);
-    end(id, { is: held.isApplied ? 'healed' : 'refused', why });
+    const tracked = tasks.get(id);
+    if (tracked === undefined) return;
+    pool()?.healFault(id);
+    end(id, { is: tracked.isApplied ? 'healed' : 'refused', why });
   }
 
   return {
-    async refusal(fault) {
-      const trouble = await troubleOf(fault, scenario());
-      return trouble.ok ? null : whyNot(trouble);
+    async preflight(fault) {
+      const clientFault = await resolveClientFault(fault, scenario());
+      return clientFault.ok ? null : rejectionMessage(clientFault);
     },
-    carryOut(task, tell) {
-      const held: Held = { tell, isApplied: false, cancel: () => {} };
-      tasks.set(task.id, held);
-      void begin(task, held);
+    apply(task, onOutcome) {
+      const tracked: TrackedFault = { onOutcome, isApplied: false, cancel: () => {} };
+      tasks.set(task.id, tracked);
+      void begin(task, tracked);
     },
     heal,
     // Nothing to renew: without a lease, the workers stop their endpoints (P3), which ends the fault too.
@@ -79,17 +79,18 @@ export function createCallerHands({ clock, pool, scenario }: CallerHandsInit): H
 }
 
 /** Resolves a fault to a client fault that lists all affected groups. */
-async function troubleOf(fault: Fault, scenario: ValidScenario | null): Promise<Result<Trouble>> {
-  const refuse = (message: string): Result<Trouble> => fail({ code: 'QUILT_FAULT_REFUSED', message });
+async function resolveClientFault(fault: Fault, scenario: ValidScenario | null): Promise<Result<ClientFault>> {
+  const refuse = (message: string): Result<ClientFault> => fail({ code: 'QUILT_FAULT_REFUSED', message });
   const type = (await loadFaultTypes()).get(fault.type);
   if (type?.actor !== 'callers')
     return refuse(`this node has no client-side fault type '${fault.type}': use the same release on all nodes`);
   const options = type.options.safeParse(fault.options);
   if (!options.success) return refuse(`${fault.type}: ${options.error.issues[0]?.message}`);
   if (scenario === null) return refuse('this node has no scenario yet');
-  const trouble = type.trouble(options.data);
-  const groups = groupsInTrouble(trouble, scenario.groups);
-  return groups.ok ? ok({ ...trouble, groups: groups.value }) : groups;
+  const clientFault = type.toClientFault(options.data);
+  const groups = affectedGroups(clientFault, scenario.groups);
+  return groups.ok ? ok({ ...clientFault, groups: groups.value }) : groups;
 }
 
-const whyNot = ({ problems }: Extract<Result<Trouble>, { ok: false }>): string => problems.map(({ message }) => message).join('; ');
+const rejectionMessage = ({ problems }: Extract<Result<ClientFault>, { ok: false }>): string =>
+  problems.map(({ message }) => message).join('; ');

@@ -14,8 +14,8 @@ import { basename, dirname, join } from 'node:path';
 import { DefaultDeserializer, DefaultSerializer } from 'node:v8';
 import { crc32 } from 'node:zlib';
 import { fail, ok, type Result } from '../base/errors.ts';
-import type { KeptFold } from '../report/run-fold.ts';
-import type { Point } from '../report/timeline.ts';
+import type { StoredRunAggregation } from '../report/run-fold.ts';
+import type { TimelinePoint } from '../report/timeline.ts';
 
 // Documented by Node.js, but missing from its type declarations.
 declare module 'v8' {
@@ -34,12 +34,12 @@ export const CHECKPOINT_WINDOWS_MIN = 20_000;
 
 const WORD_BYTES = 4;
 /** Bytes checksummed and written per event loop iteration. */
-const PIECE_BYTES = 4 * 1024 * 1024;
+const CHUNK_BYTES = 4 * 1024 * 1024;
 const SAMPLES = 64;
 const SAMPLE_BYTES = 4096;
 
 export interface Checkpoint {
-  readonly fold: KeptFold;
+  readonly fold: StoredRunAggregation;
   /** Number of bytes covered, from the start of windows.bin. */
   readonly coveredBytes: number;
   readonly fingerprint: string;
@@ -65,9 +65,9 @@ class StateWriter extends DefaultSerializer {
   readonly arrays: Uint8Array[] = [];
 
   override _writeHostObject(view: ArrayBufferView): void {
-    const isApart = view instanceof Uint8Array && view.length > 0;
-    this.writeUint32(isApart ? view.length : 0);
-    if (isApart) this.arrays.push(view);
+    const isOutOfBand = view instanceof Uint8Array && view.length > 0;
+    this.writeUint32(isOutOfBand ? view.length : 0);
+    if (isOutOfBand) this.arrays.push(view);
     else super._writeHostObject(view);
   }
 }
@@ -95,7 +95,7 @@ class StateReader extends DefaultDeserializer {
 
 const firstLine = (program: string): Buffer => Buffer.from(`quilt-swarm checkpoint ${CHECKPOINT_VERSION} ${program}\n`);
 
-function word(value: number): Buffer {
+function uint32Bytes(value: number): Buffer {
   const bytes = Buffer.alloc(WORD_BYTES);
   bytes.writeUInt32BE(value);
   return bytes;
@@ -106,7 +106,7 @@ function sectionOf(value: unknown): Uint8Array[] {
   writer.writeHeader();
   writer.writeValue(value);
   const state = writer.releaseBuffer();
-  return [word(state.length), state, ...writer.arrays];
+  return [uint32Bytes(state.length), state, ...writer.arrays];
 }
 
 function* partsOf(program: string, checkpoint: Checkpoint): Generator<Uint8Array> {
@@ -127,13 +127,13 @@ function* sectionsIn(bytes: Buffer): Generator<unknown> {
   }
 }
 
-function* piecesOf(parts: Iterable<Uint8Array>): Generator<Uint8Array> {
+function* chunksOf(parts: Iterable<Uint8Array>): Generator<Uint8Array> {
   const waiting: Uint8Array[] = [];
   let bytes = 0;
   for (const part of parts) {
     waiting.push(part);
     bytes += part.length;
-    if (bytes < PIECE_BYTES) continue;
+    if (bytes < CHUNK_BYTES) continue;
     yield Buffer.concat(waiting.splice(0));
     bytes = 0;
   }
@@ -145,14 +145,14 @@ async function* contentOf(parts: Iterable<Uint8Array>, folder: string): AsyncGen
   const { blocks, bavail, bsize } = await statfs(folder);
   let sum = 0;
   let bytes = 0;
-  for (const piece of piecesOf(parts)) {
-    bytes += piece.length;
+  for (const chunk of chunksOf(parts)) {
+    bytes += chunk.length;
     // Some file systems report no size.
     if (blocks > 0 && bytes > (bavail * bsize) / 2) throw new Error('it would use more than half of the free disk space');
-    sum = crc32(piece, sum);
-    yield piece;
+    sum = crc32(chunk, sum);
+    yield chunk;
   }
-  yield word(sum);
+  yield uint32Bytes(sum);
 }
 
 /**
@@ -170,19 +170,19 @@ export async function writeCheckpoint(path: string, program: string, checkpoint:
   }
 }
 
-export const unusable = (message: string): Result<never> => fail({ code: 'QUILT_BAD_CHECKPOINT', message });
+export const unusableCheckpoint = (message: string): Result<never> => fail({ code: 'QUILT_BAD_CHECKPOINT', message });
 
 export function readCheckpoint(path: string, program: string): Result<Checkpoint> {
   try {
     const file = readFileSync(path);
     const body = file.subarray(0, -WORD_BYTES);
-    if (!word(crc32(body)).equals(file.subarray(body.length))) return unusable('it is damaged');
+    if (!uint32Bytes(crc32(body)).equals(file.subarray(body.length))) return unusableCheckpoint('it is damaged');
     const line = firstLine(program);
-    if (!line.equals(body.subarray(0, line.length))) return unusable('it was written by another version of the program');
-    const [checkpoint, ...points] = [...sectionsIn(body.subarray(line.length))] as [Checkpoint, ...[number, Point][]];
+    if (!line.equals(body.subarray(0, line.length))) return unusableCheckpoint('it was written by another version of the program');
+    const [checkpoint, ...points] = [...sectionsIn(body.subarray(line.length))] as [Checkpoint, ...[number, TimelinePoint][]];
     checkpoint.fold.aggregate.timeline.points = new Map(points);
     return ok(checkpoint);
   } catch (error) {
-    return unusable(`it cannot be read: ${(error as Error).message}`);
+    return unusableCheckpoint(`it cannot be read: ${(error as Error).message}`);
   }
 }

@@ -7,14 +7,22 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NodeId } from '../core/messages.ts';
 import type { Aggregate } from '../report/aggregate.ts';
-import { ANY_TIME, createRunFold, gather, keptOf, type OnWindow, type RunFold, startWatchers } from '../report/run-fold.ts';
+import {
+  ANY_TIME,
+  collectWindowData,
+  createRunAggregation,
+  type OnWindow,
+  type RunAggregation,
+  startWatchers,
+  toStoredAggregation,
+} from '../report/run-fold.ts';
 import type { Window } from '../report/stats-types.ts';
 import { CHECKPOINT_WINDOWS_MIN, fingerprintOf, writeCheckpoint } from './checkpoint-file.ts';
 import type { RuntimeClock, RuntimeLog } from './components.ts';
 import { loadWindowSources } from './metric-registry.ts';
 import { RUN_FILES, type RunFolder } from './run-folder.ts';
 
-export interface CheckpointKeeperInit {
+export interface CheckpointerInit {
   readonly clock: Pick<RuntimeClock, 'nowMs'>;
   readonly log: Pick<RuntimeLog, 'info' | 'warn'>;
   readonly runFolder: Pick<RunFolder, 'path' | 'flush'>;
@@ -36,32 +44,32 @@ const STALL_MS_MAX = 750;
 /** A larger timeline takes about STALL_MS_MAX to capture. It may have five times as many cells before the first checkpoint is due. */
 const CELLS_MAX = 300_000;
 
-export class CheckpointKeeper {
-  readonly #init: CheckpointKeeperInit;
+export class Checkpointer {
+  readonly #init: CheckpointerInit;
   readonly #windowsMin: number;
   readonly #windowsPath: string;
   /** Null if there will be no checkpoint. */
-  #fold: RunFold | null;
+  #fold: RunAggregation | null;
   #loading: Promise<void> | null = null;
-  #tell: OnWindow | null = null;
+  #notifyWatchers: OnWindow | null = null;
   /** Windows buffered until the watchers are loaded. */
   #waiting: [NodeId, Window][] = [];
   #writing: Promise<void> | null = null;
   #dueAtWindows: number;
 
-  constructor(init: CheckpointKeeperInit) {
+  constructor(init: CheckpointerInit) {
     this.#init = init;
     this.#windowsMin = init.windowsMin ?? CHECKPOINT_WINDOWS_MIN;
     this.#dueAtWindows = SPACING * this.#windowsMin;
     this.#windowsPath = join(init.runFolder.path, RUN_FILES.windows);
     // Windows that an earlier process left in the file are missing from the aggregate.
-    this.#fold = this.#fileBytes() === 0 ? createRunFold(init.aggregate) : null;
+    this.#fold = this.#fileBytes() === 0 ? createRunAggregation(init.aggregate) : null;
   }
 
   /** Returns whether a burst of windows can be added. */
   isReady(): boolean {
     void this.prepare();
-    return this.#fold === null || this.#tell !== null;
+    return this.#fold === null || this.#notifyWatchers !== null;
   }
 
   /** Decides whether to keep a checkpoint, once the plan is known. Await it before adding a burst of windows. */
@@ -70,10 +78,10 @@ export class CheckpointKeeper {
     if (fold === null || this.#loading !== null) return this.#loading;
     const planned = this.#init.windowsPlanned();
     if (planned === null) return null;
-    if (planned < this.#windowsMin) this.giveUp();
+    if (planned < this.#windowsMin) this.abandon();
     else
       this.#loading = this.#watch(fold).catch((error) => {
-        this.giveUp();
+        this.abandon();
         this.#warn(error);
       });
     return this.#loading;
@@ -83,15 +91,15 @@ export class CheckpointKeeper {
   add(node: NodeId, window: Window): void {
     void this.prepare();
     if (this.#fold === null) return;
-    const counted = gather(this.#fold, node, window, ANY_TIME);
-    if (this.#tell !== null) this.#tell(node, counted);
-    else if (this.#waiting.push([node, counted]) > this.#windowsMin) this.giveUp();
+    const counted = collectWindowData(this.#fold, node, window, ANY_TIME);
+    if (this.#notifyWatchers !== null) this.#notifyWatchers(node, counted);
+    else if (this.#waiting.push([node, counted]) > this.#windowsMin) this.abandon();
   }
 
   /** Returns null if checkpointing was abandoned. */
-  async fold(): Promise<RunFold | null> {
+  async fold(): Promise<RunAggregation | null> {
     await this.#loading;
-    return this.#tell === null ? null : this.#fold;
+    return this.#notifyWatchers === null ? null : this.#fold;
   }
 
   addUnreadable(): void {
@@ -99,7 +107,7 @@ export class CheckpointKeeper {
   }
 
   /** Abandons checkpointing. Also used when the aggregate no longer corresponds to windows.bin. */
-  giveUp(): void {
+  abandon(): void {
     this.#fold = null;
     this.#waiting = [];
   }
@@ -113,9 +121,9 @@ export class CheckpointKeeper {
     const beganMs = clock.nowMs();
     this.#writing = this.#write(RUN_FILES.localCheckpoint);
     const stallMs = Math.round(clock.nowMs() - beganMs);
-    const isTooDear = stallMs > STALL_MS_MAX;
-    this.#dueAtWindows = isTooDear ? Number.POSITIVE_INFINITY : windows + SPACING * this.#windowsMin;
-    log.info({ windows, stallMs }, isTooDear ? 'checkpoint; no more until the end' : 'checkpoint');
+    const isTooSlow = stallMs > STALL_MS_MAX;
+    this.#dueAtWindows = isTooSlow ? Number.POSITIVE_INFINITY : windows + SPACING * this.#windowsMin;
+    log.info({ windows, stallMs }, isTooSlow ? 'checkpoint; no more until the end' : 'checkpoint');
     await this.#writing;
     this.#writing = null;
   }
@@ -127,21 +135,26 @@ export class CheckpointKeeper {
     await this.#write(RUN_FILES.checkpoint);
   }
 
-  async #watch(fold: RunFold): Promise<void> {
-    const tell = startWatchers(fold, await loadWindowSources());
-    for (const [node, window] of this.#waiting.splice(0)) tell(node, window);
-    this.#tell = tell;
+  async #watch(fold: RunAggregation): Promise<void> {
+    const notifyWatchers = startWatchers(fold, await loadWindowSources());
+    for (const [node, window] of this.#waiting.splice(0)) notifyWatchers(node, window);
+    this.#notifyWatchers = notifyWatchers;
   }
 
   async #write(name: string): Promise<void> {
-    if (this.#fold === null || this.#tell === null || this.#fold.windows < this.#windowsMin) return;
+    if (this.#fold === null || this.#notifyWatchers === null || this.#fold.windows < this.#windowsMin) return;
     const { runFolder, version } = this.#init;
     try {
       runFolder.flush();
       const coveredBytes = this.#fileBytes();
       const fingerprint = fingerprintOf(this.#windowsPath, coveredBytes);
       const isGoingOn = name === RUN_FILES.localCheckpoint;
-      await writeCheckpoint(join(runFolder.path, name), version, { fold: keptOf(this.#fold), coveredBytes, fingerprint }, { isGoingOn });
+      await writeCheckpoint(
+        join(runFolder.path, name),
+        version,
+        { fold: toStoredAggregation(this.#fold), coveredBytes, fingerprint },
+        { isGoingOn },
+      );
       if (!isGoingOn) await rm(join(runFolder.path, RUN_FILES.localCheckpoint), { force: true });
     } catch (error) {
       this.#warn(error);

@@ -11,5 +11,5 @@ export function isClaimWinner(state: NodeState, claimId: string, node: NodeId): 
   // run is evaluated.
   if (authors === undefined || authors.size === 0) return true;
   if (authors.size === 1) return authors.has(node);
-  return state.fold?.holders.get(claimId) === node;
+  return state.assignmentState?.holders.get(claimId) === node;
 }

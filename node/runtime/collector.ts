@@ -6,50 +6,50 @@ import { join } from 'node:path';
 import { assert } from '../base/assert.ts';
 import type { ExitName } from '../base/errors.ts';
 import { highestNumber } from '../base/number-set.ts';
-import { secretsAmong } from '../base/secrets.ts';
+import { secretValuesOf } from '../base/secrets.ts';
 import type { MissingWindows } from '../core/events.ts';
 import type { EndReason, NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
-import { type Aggregate, absorb, createAggregate, hasStaleClaims, hasWindow } from '../report/aggregate.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate, hasStaleClaims, hasWindow } from '../report/aggregate.ts';
 import type { Analysis } from '../report/analysis/types.ts';
-import { boardView } from '../report/board-view.ts';
-import { createBreaches, noteBreaches, noteFound } from '../report/breaches.ts';
+import { dashboardView } from '../report/board-view.ts';
+import { createBreaches, noteBreaches, noteMetAfterTakeover } from '../report/breaches.ts';
 import type { NodeWindow, WindowGroup } from '../report/merge-windows.ts';
 import type { Note } from '../report/notes.ts';
 import {
   type LabelSelector,
+  type LocationLatency,
+  type LocationRules,
   labelSelectors,
   latencyMetrics,
-  type PlaceLatency,
-  type PlaceRules,
-  placeLatencies,
-  placeMetrics,
+  locationLatencies,
+  locationMetrics,
 } from '../report/places.ts';
-import type { RunFold } from '../report/run-fold.ts';
-import { mustEndFor, type Spending, spendingOf, WIND_DOWN_MS } from '../report/spending.ts';
+import type { RunAggregation } from '../report/run-fold.ts';
+import { mustStopForCost, type Spending, spendingOf, WIND_DOWN_MS } from '../report/spending.ts';
 import { summarize } from '../report/summary.ts';
 import { type SavedFacts, type SummaryFacts, savedFacts } from '../report/summary-facts.ts';
-import type { BoardView, Summary, ThresholdResult, TimelineReport } from '../report/summary-types.ts';
-import { abortingThreshold, type EvaluationFacts, evaluateSettled, evaluateThresholds } from '../report/threshold-eval.ts';
+import type { DashboardView, Summary, ThresholdResult, TimelineReport } from '../report/summary-types.ts';
+import { abortingThreshold, evaluateSettled, evaluateThresholds, type ThresholdContext } from '../report/threshold-eval.ts';
 import { completeUntilMs, type HeatColumns, heatColumns, timelineInSteps, timelineReport } from '../report/timeline-report.ts';
 import { formatMeasured, formatUsd } from '../report/units.ts';
 import { completeGroups, type DecodedWindow } from '../report/window-groups.ts';
-import { CheckpointKeeper } from './checkpoint-keeper.ts';
+import { Checkpointer } from './checkpoint-keeper.ts';
 import { isClaimWinner } from './claim-winner.ts';
 import type { RuntimeClock, RuntimeLog } from './components.ts';
-import { type LoadedRun, metricsOf } from './load-run.ts';
+import { type LoadedRun, runMetricsOf } from './load-run.ts';
 import type { EventNote } from './node-names.ts';
-import { boardFacts, plannedOf, summaryFacts } from './run-facts.ts';
+import { dashboardFacts, plannedOf, summaryFacts } from './run-facts.ts';
 import { RUN_FILES, type RunFolder, readWindows, replaceFile } from './run-folder.ts';
 
-export interface AbortWanted {
+export interface AbortRequest {
   readonly type: 'abort-wanted';
   readonly reason: 'cost-limit' | 'aborted-by-threshold';
   readonly message: string;
 }
 
-export interface FoldedRun {
-  readonly fold: RunFold;
+export interface AggregatedRun {
+  readonly fold: RunAggregation;
   readonly facts: SummaryFacts;
   readonly summary: Summary;
   readonly secrets: readonly string[];
@@ -71,10 +71,10 @@ export interface CollectorInit {
   readonly uploadMsMax: number;
   readonly renderSummary: (summary: Summary) => string;
   /** If omitted, witnesses receive no analysis and need the windows to build an HTML report. */
-  readonly analyze?: ((run: FoldedRun) => Promise<Analysis>) | undefined;
+  readonly analyze?: ((run: AggregatedRun) => Promise<Analysis>) | undefined;
   /** Receives a note whenever a threshold is crossed or met again. */
   readonly note: (note: Note) => void;
-  readonly onAbortWanted: (abort: AbortWanted) => void;
+  readonly onAbortWanted: (abort: AbortRequest) => void;
   /** For tests. */
   readonly refoldWindowsMax?: number;
 }
@@ -88,7 +88,7 @@ export interface LiveTimeline {
   readonly heat: readonly HeatColumns[];
 }
 /** The coordinator's response to a timeline request. */
-export interface TimelineAnswer extends LiveTimeline {
+export interface TimelineResponse extends LiveTimeline {
   /** The event notes of `node`: all retained ones if the whole run was requested, otherwise those since the requested time. */
   readonly notes: readonly EventNote[];
   readonly node: NodeId;
@@ -114,15 +114,15 @@ export interface NodeHealth {
 export interface LiveFacts {
   readonly health: ReadonlyMap<NodeId, NodeHealth>;
   readonly thresholds: readonly ThresholdResult[];
-  readonly latencyByPlace: readonly PlaceLatency[];
+  readonly latencyByPlace: readonly LocationLatency[];
 }
 
 export interface LiveViews {
-  readonly board: BoardView;
+  readonly board: DashboardView;
   readonly live: LiveFacts;
 }
 
-export interface JudgeInput {
+export interface EvaluationInput {
   readonly reason: EndReason;
   readonly message: string;
   readonly missing: readonly MissingWindows[];
@@ -132,13 +132,13 @@ export interface JudgeInput {
   readonly sealedExit?: ExitName;
 }
 
-export interface JudgeRequest extends JudgeInput {
+export interface EvaluationRequest extends EvaluationInput {
   readonly notes: readonly EventNote[];
   /** When this node learned of each lost node, which limits the gap attributed to that node. */
   readonly lostAtMs: ReadonlyMap<NodeId, number>;
 }
 
-export interface Judgement {
+export interface RunEvaluation {
   readonly report: RunReport;
   readonly saved: SavedFacts;
 }
@@ -146,7 +146,7 @@ export interface Judgement {
 const EVALUATE_MS = 1000;
 const WINDOW_MS = 1000;
 /** Thresholds are meaningless during the first moments of load. */
-const JUDGED_FROM_MS = 2000;
+const EVALUATE_FROM_MS = 2000;
 /** Time for a new coordinator to receive the windows that were in transit to its predecessor. */
 const GATHER_MS = 5000;
 /** Writing a report yields at this interval, so that the thread can serve other requests. */
@@ -155,19 +155,19 @@ const BREAK_MS = 50;
 /** Beyond this, windows are aggregated even if their node or the scenario is unknown. They are then attributed to no region. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
 /** Reaggregating this many windows takes a minute, while the whole swarm waits for the verdict. A larger run is tainted instead. */
-const REFOLD_WINDOWS_MAX = 500_000;
+const REAGGREGATE_WINDOWS_MAX = 500_000;
 
 export class Collector {
   readonly #init: CollectorInit;
   #aggregate: Aggregate;
-  readonly #keeper: CheckpointKeeper;
+  readonly #checkpointer: Checkpointer;
   /** Never rejects. */
   #writing: Promise<unknown> = Promise.resolve();
   /** Groups that cannot be aggregated yet, because a report is being written or their node or the scenario is unknown. */
   #waiting: WindowGroup[] = [];
   #waitingBytes = 0;
   #isWriting = false;
-  #hasJudged = false;
+  #hasEvaluated = false;
   #windowsStored = 0;
   #labelSelectors: readonly LabelSelector[] | null = null;
   #placeMetrics: ReadonlySet<string> | null = null;
@@ -180,7 +180,7 @@ export class Collector {
     // After a restart everything is added again, possibly in other groups than before.
     init.runFolder.clearWindows();
     this.#aggregate = this.#createAggregate();
-    this.#keeper = new CheckpointKeeper({ ...init, aggregate: this.#aggregate, windowsPlanned: () => this.#windowsPlanned() });
+    this.#checkpointer = new Checkpointer({ ...init, aggregate: this.#aggregate, windowsPlanned: () => this.#windowsPlanned() });
   }
 
   #createAggregate(): Aggregate {
@@ -206,11 +206,11 @@ export class Collector {
   readonly #isScout = (node: NodeId): boolean => this.#init.state.facts.hellos.get(node)?.body.role === 'scout';
 
   /** Windows wait until their node's labels and the scenario's metrics are known. */
-  readonly #places: PlaceRules = {
+  readonly #places: LocationRules = {
     labelsOf: (node) => this.#init.state.facts.hellos.get(node)?.body.capabilities.labels ?? {},
     isKept: (metric) => {
       const run = this.#init.run();
-      if (run !== null) this.#placeMetrics ??= new Set(placeMetrics(run.types));
+      if (run !== null) this.#placeMetrics ??= new Set(locationMetrics(run.types));
       return this.#placeMetrics?.has(metric) ?? false;
     },
     selectors: () => {
@@ -228,32 +228,32 @@ export class Collector {
 
   /** While this is false, `add` buffers windows in memory, so replaying a long history should wait. */
   isReady(): boolean {
-    return this.#init.run() !== null && !this.#isWriting && this.#keeper.isReady();
+    return this.#init.run() !== null && !this.#isWriting && this.#checkpointer.isReady();
   }
 
   /** A group is skipped entirely if any of its windows was already counted. */
   add(groups: readonly WindowGroup[]): void {
     const due: WindowGroup[] = [];
     for (const group of groups) {
-      if (this.#canFold(group)) due.push(group);
+      if (this.#canAggregate(group)) due.push(group);
       else {
         this.#waiting.push(group);
         for (const { frame } of group) this.#waitingBytes += frame.payload.length;
       }
     }
-    this.#fold(due);
-    if (this.#waitingBytes > WAITING_BYTES_MAX && !this.#isWriting) this.#fold(this.#takeWaiting());
+    this.#aggregateGroups(due);
+    if (this.#waitingBytes > WAITING_BYTES_MAX && !this.#isWriting) this.#aggregateGroups(this.#takeWaiting());
   }
 
   /** Call when the state or the run has changed. */
-  foldWaiting(): void {
+  aggregateWaiting(): void {
     if (this.#waiting.length > 0) this.add(this.#takeWaiting());
   }
 
-  #canFold(group: WindowGroup): boolean {
+  #canAggregate(group: WindowGroup): boolean {
     const { run, state } = this.#init;
     if (this.#isWriting) return false;
-    return this.#hasJudged || (run() !== null && group.every(({ node }) => state.facts.hellos.has(node)));
+    return this.#hasEvaluated || (run() !== null && group.every(({ node }) => state.facts.hellos.has(node)));
   }
 
   #takeWaiting(): WindowGroup[] {
@@ -261,7 +261,7 @@ export class Collector {
     return this.#waiting.splice(0);
   }
 
-  #fold(groups: readonly WindowGroup[]): void {
+  #aggregateGroups(groups: readonly WindowGroup[]): void {
     const counted: DecodedWindow[] = [];
     for (const group of groups) {
       if (group.some(({ node, frame }) => hasWindow(this.#aggregate, node, frame.number))) continue;
@@ -269,7 +269,7 @@ export class Collector {
       // A malicious node could mark an unmerged window as merged.
       if (decoded?.length !== group.length) continue;
       for (const each of decoded) {
-        if (absorb(this.#aggregate, each.node, each.window) === 'absorbed') this.#keeper.add(each.node, each.window);
+        if (addWindowToAggregate(this.#aggregate, each.node, each.window) === 'absorbed') this.#checkpointer.add(each.node, each.window);
         this.#store(each);
         counted.push(each);
       }
@@ -283,28 +283,28 @@ export class Collector {
   }
 
   #storeUnreadable(window: NodeWindow): void {
-    this.#keeper.addUnreadable();
+    this.#checkpointer.addUnreadable();
     this.#init.log.warn({ node: window.node, number: window.frame.number }, 'window not readable');
     this.#store(window);
   }
 
   /** Rebuilds the aggregate when a claim turns out to have another owner (P3). Returns false if the run is too large. */
-  #foldAgain(): boolean {
-    const { runFolder, refoldWindowsMax = REFOLD_WINDOWS_MAX } = this.#init;
+  #reaggregate(): boolean {
+    const { runFolder, refoldWindowsMax = REAGGREGATE_WINDOWS_MAX } = this.#init;
     if (this.#windowsStored > refoldWindowsMax) return false;
-    this.#keeper.giveUp();
+    this.#checkpointer.abandon();
     this.#aggregate = this.#createAggregate();
     runFolder.flush();
     for (const group of completeGroups(readWindows(runFolder.path)))
-      for (const { node, window } of group) absorb(this.#aggregate, node, window);
+      for (const { node, window } of group) addWindowToAggregate(this.#aggregate, node, window);
     return true;
   }
 
-  #evaluation(run: LoadedRun): EvaluationFacts {
+  #evaluation(run: LoadedRun): ThresholdContext {
     const { t0SwarmMs } = this.#init.state.chain;
     // Count time only up to the newest window. Seconds without data yet would lower every rate.
     const elapsedMs = t0SwarmMs === null ? 0 : Math.max(0, this.#aggregate.newestStartMs + WINDOW_MS - t0SwarmMs);
-    return { elapsedMs, metrics: metricsOf(run) };
+    return { elapsedMs, metrics: runMetricsOf(run) };
   }
 
   #spending({ manifest }: LoadedRun): Spending | null {
@@ -314,10 +314,10 @@ export class Collector {
   #evaluate(): void {
     const { clock, state, actingTerm } = this.#init;
     this.start();
-    this.foldWaiting();
+    this.aggregateWaiting();
     const run = this.#init.run();
     if (run === null || this.#isWriting || (state.chain.phase !== 'running' && state.chain.phase !== 'claiming')) return;
-    if (state.chain.phase === 'running') void this.#keeper.writeIfDue();
+    if (state.chain.phase === 'running') void this.#checkpointer.writeIfDue();
     const term = actingTerm();
     if (term === null) return;
     if (term !== this.#acting?.term) {
@@ -330,14 +330,14 @@ export class Collector {
   #checkLimits(run: LoadedRun): void {
     const { state, onAbortWanted } = this.#init;
     const spending = this.#spending(run);
-    if (spending !== null && mustEndFor(spending, run.plan.gracefulStopMs + WIND_DOWN_MS + this.#init.uploadMsMax)) {
+    if (spending !== null && mustStopForCost(spending, run.plan.gracefulStopMs + WIND_DOWN_MS + this.#init.uploadMsMax)) {
       const message = `${formatUsd(spending.usd)} of ${formatUsd(spending.limitUsd ?? 0)} spent, and shutting down costs the rest`;
       return onAbortWanted({ type: 'abort-wanted', reason: 'cost-limit', message });
     }
     if (state.chain.phase !== 'running') return;
     const { thresholds } = run.scenario;
     const facts = this.#evaluation(run);
-    if (facts.elapsedMs < JUDGED_FROM_MS) return;
+    if (facts.elapsedMs < EVALUATE_FROM_MS) return;
     this.#noteThresholds(evaluateSettled(this.#aggregate, thresholds, facts));
     const crossed = abortingThreshold(this.#aggregate, thresholds, facts);
     if (crossed === null) return;
@@ -354,7 +354,7 @@ export class Collector {
     assert(acting !== null, 'only the acting coordinator notes thresholds');
     const isSuccessor = acting.sinceMs > t0Ms + EVALUATE_MS;
     if (isSuccessor && nowMs < acting.sinceMs + GATHER_MS) return;
-    if (isSuccessor && !acting.hasFound) for (const found of noteFound(results)) note(found);
+    if (isSuccessor && !acting.hasFound) for (const found of noteMetAfterTakeover(results)) note(found);
     acting.hasFound = true;
     for (const changed of noteBreaches(this.#breaches, results, nowMs)) note(changed);
   }
@@ -363,29 +363,29 @@ export class Collector {
    * Evaluates the run and writes the report. The scenario must be loaded. The checkpoint is written after this
    * resolves, because nothing waits for it. Windows that arrive meanwhile are held back, so that all files agree.
    */
-  judge(request: JudgeRequest): Promise<Judgement> {
+  evaluateRun(request: EvaluationRequest): Promise<RunEvaluation> {
     const written = this.#writing.then(() => this.#write(request));
     const finished = written
       .then(() => this.#init.clock.turn())
-      .then(() => this.#keeper.finish())
+      .then(() => this.#checkpointer.finish())
       .finally(() => {
         this.#isWriting = false;
-        this.foldWaiting();
+        this.aggregateWaiting();
       });
     this.#writing = Promise.allSettled([finished]);
     return written;
   }
 
-  async #write({ reason, message, missing, madeAloneBy, sealedExit, notes, lostAtMs }: JudgeRequest): Promise<Judgement> {
+  async #write({ reason, message, missing, madeAloneBy, sealedExit, notes, lostAtMs }: EvaluationRequest): Promise<RunEvaluation> {
     const { state, clock, version, runFolder, renderSummary } = this.#init;
     const run = this.#init.run();
     assert(run !== null, 'a report needs the scenario');
-    this.#hasJudged = true;
-    this.foldWaiting();
+    this.#hasEvaluated = true;
+    this.aggregateWaiting();
     this.#isWriting = true;
-    const hasMisjudgedClaims = hasStaleClaims(this.#aggregate, this.#isWinner) && !this.#foldAgain();
+    const hasMisjudgedClaims = hasStaleClaims(this.#aggregate, this.#isWinner) && !this.#reaggregate();
     const aggregate = this.#aggregate;
-    const ended = { version, wallMs: clock.wallMs(), end: reason, endMessage: message, files: filesOf(runFolder.path) };
+    const ended = { version, wallMs: clock.wallMs(), end: reason, endMessage: message, files: runFileList(runFolder.path) };
     const gaps = madeAloneBy === undefined ? missing : this.#missingOfOthers();
     const facts = {
       ...summaryFacts({ state, run, aggregate, ...ended, missing: gaps, notes, lostAtMs }),
@@ -404,7 +404,7 @@ export class Collector {
     if (t0SwarmMs !== null) {
       // The timeline of a long run takes seconds, so it is computed only once.
       runFolder.writeTimeline(
-        analysis?.timeline ?? (await withBreaks(clock, timelineInSteps(aggregate, t0SwarmMs, {}, plannedOf(state, run)))),
+        analysis?.timeline ?? (await runWithYields(clock, timelineInSteps(aggregate, t0SwarmMs, {}, plannedOf(state, run)))),
       );
       runFolder.writeHeat(analysis?.heat ?? heatColumns(aggregate, latencyMetrics(run.types), t0SwarmMs));
     }
@@ -414,11 +414,11 @@ export class Collector {
   /** A failure here must not prevent the verdict. */
   async #writeAnalysis({ bundle }: LoadedRun, facts: SummaryFacts, summary: Summary): Promise<Analysis | null> {
     const { analyze, runFolder, log } = this.#init;
-    const fold = await this.#keeper.fold();
+    const fold = await this.#checkpointer.fold();
     if (fold === null || analyze === undefined) return null;
     try {
-      const analysis = await analyze({ fold, facts, summary, secrets: secretsAmong(bundle.variables), folder: runFolder.path });
-      replaceFile(join(runFolder.path, RUN_FILES.lentAnalysis), JSON.stringify(analysis));
+      const analysis = await analyze({ fold, facts, summary, secrets: secretValuesOf(bundle.variables), folder: runFolder.path });
+      replaceFile(join(runFolder.path, RUN_FILES.servedAnalysis), JSON.stringify(analysis));
       return analysis;
     } catch (error) {
       log.warn({ error: String(error) }, 'analysis not written');
@@ -442,14 +442,18 @@ export class Collector {
   }
 
   views(): LiveViews {
-    return { board: this.#board(), live: this.#live() };
+    return { board: this.#dashboard(), live: this.#live() };
   }
 
-  #board(): BoardView {
+  #dashboard(): DashboardView {
     const { state, clock } = this.#init;
     const run = this.#init.run();
     const thresholds = run === null ? [] : evaluateSettled(this.#aggregate, run.scenario.thresholds, this.#evaluation(run));
-    return boardView(this.#aggregate, boardFacts(state, run, this.#aggregate, thresholds, clock.nowMs()), run && this.#spending(run));
+    return dashboardView(
+      this.#aggregate,
+      dashboardFacts(state, run, this.#aggregate, thresholds, clock.nowMs()),
+      run && this.#spending(run),
+    );
   }
 
   #live(): LiveFacts {
@@ -479,7 +483,7 @@ export class Collector {
     return {
       health,
       thresholds: evaluateThresholds(this.#aggregate, run.scenario.thresholds, this.#evaluation(run)),
-      latencyByPlace: placeLatencies(this.#aggregate.places, latencyMetrics(run.types)),
+      latencyByPlace: locationLatencies(this.#aggregate.places, latencyMetrics(run.types)),
     };
   }
 
@@ -498,11 +502,11 @@ export class Collector {
   async stop(): Promise<void> {
     this.#cancelTimer();
     await this.#writing;
-    this.#fold(this.#takeWaiting());
+    this.#aggregateGroups(this.#takeWaiting());
   }
 }
 
-async function withBreaks<T>(clock: RuntimeClock, steps: Generator<void, T>): Promise<T> {
+async function runWithYields<T>(clock: RuntimeClock, steps: Generator<void, T>): Promise<T> {
   for (let restedMs = clock.nowMs(); ; ) {
     const step = steps.next();
     if (step.done) return step.value;
@@ -512,7 +516,7 @@ async function withBreaks<T>(clock: RuntimeClock, steps: Generator<void, T>): Pr
   }
 }
 
-export function filesOf(folder: string): { what: string; path: string }[] {
+export function runFileList(folder: string): { what: string; path: string }[] {
   return [
     { what: 'run folder', path: folder },
     { what: 'summary', path: RUN_FILES.summary },

@@ -58,7 +58,7 @@ export interface RuntimeStore {
   /** Resolves once the entries are synced to disk. Rejects if they are not (disk full, read-only). */
   appendOwn(entries: readonly Entry[]): Promise<void>;
   /** Writes other nodes' entries without waiting for a sync. */
-  keep(entries: readonly Entry[]): Promise<void>;
+  appendReplicated(entries: readonly Entry[]): Promise<void>;
   /** Idempotent by (node, number). Synced. */
   putWindows(node: NodeId, windows: readonly WindowFrame[]): Promise<void>;
   /** Returns the stored windows with numbers in [from, to], in order. */

@@ -10,9 +10,9 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fail, ok, type Result } from '../base/errors.ts';
 
-export const CONTROL_ASKS = ['status', 'order', 'report', 'timeline', 'log'] as const;
+export const CONTROL_REQUEST_TYPES = ['status', 'order', 'report', 'timeline', 'log'] as const;
 export interface ControlRequest {
-  readonly ask: (typeof CONTROL_ASKS)[number];
+  readonly ask: (typeof CONTROL_REQUEST_TYPES)[number];
   /** For `order`: the encoded signed command, in base64. */
   readonly order?: string;
   /** For `timeline`: return only points that extend beyond this time, in ms from T0. */
@@ -22,10 +22,10 @@ export interface ControlRequest {
   /** Respond locally instead of forwarding to the coordinator. */
   readonly direct?: boolean;
 }
-export type ControlAnswer =
+export type ControlResponse =
   | { readonly ok: true; readonly value: unknown }
   | { readonly ok: false; readonly code: string; readonly message: string };
-export type ControlHandler = (request: ControlRequest) => Promise<ControlAnswer>;
+export type ControlHandler = (request: ControlRequest) => Promise<ControlResponse>;
 
 export interface ControlServer {
   readonly path: string;
@@ -35,7 +35,7 @@ export interface ControlServer {
 /** A signed command is at most about 30 kB, and the status of 1,000 nodes about 300 kB. */
 const LINE_BYTES_MAX = 4 * 1024 * 1024;
 const CONNECTIONS_MAX = 32;
-const ANSWER_MS_MAX = 10_000;
+const RESPONSE_MS_MAX = 10_000;
 /** Kernels limit socket paths to about 104 bytes. */
 const PATH_BYTES_MAX = 100;
 
@@ -49,7 +49,7 @@ export function socketPathOf(dataFolder: string): string {
 export function parseControlRequest(text: string): ControlRequest | undefined {
   try {
     const value = JSON.parse(text) as Partial<ControlRequest>;
-    const isKnown = CONTROL_ASKS.some((ask) => ask === value?.ask);
+    const isKnown = CONTROL_REQUEST_TYPES.some((ask) => ask === value?.ask);
     if (
       !isKnown ||
       (value.order !== undefined && typeof value.order !== 'string') ||
@@ -63,7 +63,7 @@ export function parseControlRequest(text: string): ControlRequest | undefined {
   }
 }
 
-export const badRequest: ControlAnswer = { ok: false, code: 'QUILT_CONTROL_BAD', message: 'this node does not understand the request' };
+export const badRequest: ControlResponse = { ok: false, code: 'QUILT_CONTROL_BAD', message: 'this node does not understand the request' };
 
 /** Calls `onLine` with the first line. Destroys a connection that exceeds the line size limit. */
 function readLine(socket: Socket, onLine: (line: string) => void): void {
@@ -87,13 +87,13 @@ export async function serveControl(path: string, handle: ControlHandler): Promis
   rmSync(path, { force: true });
   const server: Server = createServer((socket) => {
     socket.on('error', () => socket.destroy());
-    socket.setTimeout(ANSWER_MS_MAX, () => socket.destroy());
+    socket.setTimeout(RESPONSE_MS_MAX, () => socket.destroy());
     readLine(socket, (line) => {
       const request = parseControlRequest(line);
-      const answering = request === undefined ? Promise.resolve(badRequest) : handle(request);
-      answering
-        .catch((error): ControlAnswer => ({ ok: false, code: 'QUILT_CONTROL_FAILED', message: (error as Error).message }))
-        .then((answer) => socket.end(`${JSON.stringify(answer)}\n`));
+      const responding = request === undefined ? Promise.resolve(badRequest) : handle(request);
+      responding
+        .catch((error): ControlResponse => ({ ok: false, code: 'QUILT_CONTROL_FAILED', message: (error as Error).message }))
+        .then((response) => socket.end(`${JSON.stringify(response)}\n`));
     });
   });
   server.maxConnections = CONNECTIONS_MAX;
@@ -113,10 +113,10 @@ export async function serveControl(path: string, handle: ControlHandler): Promis
 }
 
 /** Sends a request to a node's control socket. Fails with QUILT_NODE_AWAY if no node responds. */
-export function askControl(path: string, request: ControlRequest): Promise<Result<ControlAnswer>> {
+export function sendControlRequest(path: string, request: ControlRequest): Promise<Result<ControlResponse>> {
   return new Promise((settle) => {
     const socket = createConnection(path);
-    const away = (why: string): void => {
+    const failUnreachable = (why: string): void => {
       socket.destroy();
       settle(
         fail({
@@ -126,16 +126,16 @@ export function askControl(path: string, request: ControlRequest): Promise<Resul
         }),
       );
     };
-    socket.setTimeout(ANSWER_MS_MAX, () => away('the request timed out'));
-    socket.on('error', (error) => away(error.message));
-    socket.on('close', () => away('it closed the connection'));
+    socket.setTimeout(RESPONSE_MS_MAX, () => failUnreachable('the request timed out'));
+    socket.on('error', (error) => failUnreachable(error.message));
+    socket.on('close', () => failUnreachable('it closed the connection'));
     socket.on('connect', () => socket.write(`${JSON.stringify(request)}\n`));
     readLine(socket, (line) => {
       try {
-        settle(ok(JSON.parse(line) as ControlAnswer));
+        settle(ok(JSON.parse(line) as ControlResponse));
         socket.destroy();
       } catch {
-        away('its response is not valid JSON');
+        failUnreachable('its response is not valid JSON');
       }
     });
   });

@@ -7,14 +7,14 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Analysis } from '../report/analysis/types.ts';
 import type { RuntimeClock } from './components.ts';
-import { decodeFilePart, type FilePart, type FileRequest, LEND_MS_MAX, PART_BYTES } from './run-files.ts';
+import { decodeFilePart, type FilePart, type FileRequest, PART_BYTES, SERVE_REPORT_MS_MAX } from './run-files.ts';
 import { RUN_FILES } from './run-folder.ts';
 
 export interface FetchInit {
   readonly folder: string;
   readonly clock: Pick<RuntimeClock, 'nowMs' | 'after'>;
   /** Resolves to null if the request failed. */
-  readonly ask: (request: FileRequest) => Promise<Uint8Array | null>;
+  readonly request: (request: FileRequest) => Promise<Uint8Array | null>;
   /** True for a voter that has already counted every window of the report. */
   readonly hasWindows: boolean;
   readonly hasArtifactStore: boolean;
@@ -24,15 +24,15 @@ export interface FetchInit {
 const IN_FLIGHT = { first: 4, max: 14 } as const;
 const ATTEMPTS_MAX = 3;
 /** Ends before the coordinator exits. */
-const FETCH_MS_MAX = LEND_MS_MAX - 5000;
+const FETCH_MS_MAX = SERVE_REPORT_MS_MAX - 5000;
 /** The operator waits for the summary meanwhile, so windows that are safe in an artifact store get less time. */
 const STORED_WINDOWS_MS_MAX = 20_000;
 /** An optional file is abandoned if it would not arrive in time even at this multiple of the rate so far. */
 const RATE_OPTIMISM = 3;
 const RATE_KNOWN_MS = 3000;
-const LOOK_MS = 500;
+const POLL_MS = 500;
 
-interface Limit {
+interface TransferLimit {
   readonly untilMs: number;
   readonly isOptional: boolean;
 }
@@ -45,7 +45,7 @@ class Transfer {
   readonly #beganMs: number;
   #isEnded = false;
   #sizeBytes = Number.POSITIVE_INFINITY;
-  #askedBytes = 0;
+  #requestedBytes = 0;
   #doneBytes = 0;
   #inFlight = 0;
   #inFlightMax: number = IN_FLIGHT.first;
@@ -58,44 +58,44 @@ class Transfer {
   }
 
   /** Resolves to whether the whole file has arrived. */
-  into(draft: FileHandle, limit: Limit): Promise<boolean> {
+  into(draft: FileHandle, limit: TransferLimit): Promise<boolean> {
     this.#watch(limit);
-    this.#askMore(draft);
+    this.#requestMore(draft);
     return this.#ended.promise;
   }
 
-  #end(isWhole: boolean): void {
+  #end(isComplete: boolean): void {
     this.#isEnded = true;
     this.#cancelTimer();
-    this.#ended.resolve(isWhole);
+    this.#ended.resolve(isComplete);
   }
 
-  #watch(limit: Limit): void {
+  #watch(limit: TransferLimit): void {
     const { clock } = this.#init;
     const [spentMs, leftMs] = [clock.nowMs() - this.#beganMs, limit.untilMs - clock.nowMs()];
     const isTooSlow = (RATE_OPTIMISM * this.#doneBytes * leftMs) / spentMs < this.#sizeBytes - this.#doneBytes;
     if (leftMs <= 0 || (limit.isOptional && spentMs >= RATE_KNOWN_MS && isTooSlow)) this.#end(false);
-    else this.#cancelTimer = clock.after(LOOK_MS, () => this.#watch(limit));
+    else this.#cancelTimer = clock.after(POLL_MS, () => this.#watch(limit));
   }
 
-  #askMore(draft: FileHandle): void {
-    while (!this.#isEnded && this.#inFlight < this.#inFlightMax && this.#askedBytes < this.#sizeBytes) {
+  #requestMore(draft: FileHandle): void {
+    while (!this.#isEnded && this.#inFlight < this.#inFlightMax && this.#requestedBytes < this.#sizeBytes) {
       this.#inFlight += 1;
-      this.#take(draft, this.#askedBytes).catch(() => this.#end(false));
-      this.#askedBytes += PART_BYTES;
+      this.#fetchPart(draft, this.#requestedBytes).catch(() => this.#end(false));
+      this.#requestedBytes += PART_BYTES;
     }
   }
 
   async #partAt(offset: number): Promise<FilePart | null> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX && !this.#isEnded; attempt++) {
-      const encoded = await this.#init.ask({ file: this.#file, offset });
+      const encoded = await this.#init.request({ file: this.#file, offset });
       if (encoded !== null) return decodeFilePart(encoded);
-      await new Promise<void>((resolve) => this.#init.clock.after(LOOK_MS, resolve));
+      await new Promise<void>((resolve) => this.#init.clock.after(POLL_MS, resolve));
     }
     return null;
   }
 
-  async #take(draft: FileHandle, offset: number): Promise<void> {
+  async #fetchPart(draft: FileHandle, offset: number): Promise<void> {
     const part = await this.#partAt(offset);
     if (this.#isEnded) return;
     if (part === null || part.sizeBytes === 0) return this.#end(false);
@@ -107,19 +107,19 @@ class Transfer {
     if (this.#doneBytes === this.#sizeBytes) return this.#end(true);
     this.#inFlight -= 1;
     this.#inFlightMax = Math.min(IN_FLIGHT.max, this.#inFlightMax + 1);
-    this.#askMore(draft);
+    this.#requestMore(draft);
   }
 }
 
 /** Replaces the local file atomically, so the local copy stays unless the download completes. */
-async function fetchFile(init: FetchInit, file: string, limit: Limit, localName = file): Promise<boolean> {
+async function fetchFile(init: FetchInit, file: string, limit: TransferLimit, localName = file): Promise<boolean> {
   const draftPath = join(init.folder, `.${localName}.part`);
   const draft = await open(draftPath, 'w', 0o600);
-  const isWhole = await new Transfer(init, file).into(draft, limit);
+  const isComplete = await new Transfer(init, file).into(draft, limit);
   await draft.close();
-  if (isWhole) renameSync(draftPath, join(init.folder, localName));
+  if (isComplete) renameSync(draftPath, join(init.folder, localName));
   else rmSync(draftPath);
-  return isWhole;
+  return isComplete;
 }
 
 /** The analysis holds the timeline and the heat maps from the start to the end of the load. */
@@ -137,7 +137,7 @@ export async function fetchReportFiles(init: FetchInit): Promise<boolean> {
   const optional = { untilMs: beganMs + (hasArtifactStore ? STORED_WINDOWS_MS_MAX : FETCH_MS_MAX), isOptional: true };
   const [, hasAnalysis] = await Promise.all([
     fetchFile(init, RUN_FILES.facts, needed),
-    !hasWindows && fetchFile(init, RUN_FILES.lentAnalysis, needed, RUN_FILES.fetchedAnalysis),
+    !hasWindows && fetchFile(init, RUN_FILES.servedAnalysis, needed, RUN_FILES.fetchedAnalysis),
   ]);
   if (hasAnalysis) takeChartsFromAnalysis(folder);
   else await Promise.all([RUN_FILES.timeline, RUN_FILES.heat].map((file) => fetchFile(init, file, needed)));

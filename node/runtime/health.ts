@@ -88,7 +88,7 @@ export function createHealthMonitor(
       delays.reset();
       const durationMs = Math.max(WORKER_PERIOD_MS, nowMs - takenAtMs);
       const cpuCores = ownCores(nowMs) + sum((one) => one.cpuCores);
-      const tainted = reasonsOf(each);
+      const tainted = taintReasonsOf(each);
       const usage = { workers: each, durationMs, utilization: cpuCores / cores, turnover, turnoverBefore };
       const cause = tainted.length > 0 && cores > 0 ? taintCauseOf(usage) : null;
       if (cause !== null) tainted.push(TAINT_CAUSES[cause].reason);
@@ -129,7 +129,7 @@ function worse(before: WorkerHealth, now: WorkerHealth): WorkerHealth {
 }
 
 /** Returns the reasons why this second's samples are tainted. The node process's own delay is not one, because it generates no load. */
-export function reasonsOf(workers: readonly WorkerHealth[]): string[] {
+export function taintReasonsOf(workers: readonly WorkerHealth[]): string[] {
   const reasons = new Set<string>();
   for (const { cpuCores, loopDelayMsMax, latenessMsP99, socketDrops, tainted } of workers) {
     for (const reason of tainted) reasons.add(reason);

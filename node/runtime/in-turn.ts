@@ -3,10 +3,10 @@
 
 import type { RuntimeLog } from './components.ts';
 
-export async function inTurn(log: RuntimeLog, parts: readonly (() => Promise<void> | undefined | void)[]): Promise<void> {
-  for (const part of parts) {
+export async function runShutdownSteps(log: RuntimeLog, steps: readonly (() => Promise<void> | undefined | void)[]): Promise<void> {
+  for (const step of steps) {
     try {
-      await part();
+      await step();
     } catch (error) {
       log.error({ error: error instanceof Error ? error.stack : String(error) }, 'not closed cleanly');
     }

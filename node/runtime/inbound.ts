@@ -6,13 +6,13 @@
 import type { Entry, NodeId } from '../core/messages.ts';
 import type { MessageCodec } from '../wire/message-codec.ts';
 import type { MeshTopic } from './components.ts';
-import type { Decode, EventDraft, Loop } from './loop.ts';
+import type { DecodeMessage, EventDraft, NodeLoop } from './loop.ts';
 
 export interface InboundInit {
   readonly codec: Pick<MessageCodec, 'decodeGossip' | 'decodeMessage'>;
   /** Verifies the author's signature. */
   readonly verifyEntry: (entry: Entry) => boolean;
-  readonly receive: Loop['receive'];
+  readonly receive: NodeLoop['receive'];
 }
 
 export interface Inbound {
@@ -32,14 +32,14 @@ export function createInbound(init: InboundInit): Inbound {
   const verified = new Set<string>();
   const refused = new Map<string, number>();
 
-  const refuse = (from: NodeId, reason: string, count = 1): null => {
+  const reject = (from: NodeId, reason: string, count = 1): null => {
     let key = `${reason} ${from}`;
     if (!refused.has(key) && refused.size >= REFUSED_KEYS_MAX) key = `${reason} (others)`;
     refused.set(key, (refused.get(key) ?? 0) + count);
     return null;
   };
 
-  const isGenuine = (entry: Entry): boolean => {
+  const isVerified = (entry: Entry): boolean => {
     // Decoding computed the hash from the content, so equal hash and equal signature mean an equal entry.
     const key = `${entry.hash}${Buffer.from(entry.sig).toString('latin1')}`;
     if (verified.has(key)) return true;
@@ -49,36 +49,36 @@ export function createInbound(init: InboundInit): Inbound {
     return true;
   };
 
-  const genuine = (from: NodeId, entries: readonly Entry[]): Entry[] => {
-    const kept = entries.filter(isGenuine);
-    if (kept.length < entries.length) refuse(from, 'bad-signature', entries.length - kept.length);
+  const verifiedEntries = (from: NodeId, entries: readonly Entry[]): Entry[] => {
+    const kept = entries.filter(isVerified);
+    if (kept.length < entries.length) reject(from, 'bad-signature', entries.length - kept.length);
     return kept;
   };
 
   const decodeGossip = (from: NodeId, topic: MeshTopic, bytes: Uint8Array): EventDraft | null => {
     const decoded = init.codec.decodeGossip(bytes);
-    if (!decoded.ok) return refuse(from, 'malformed-gossip');
-    const { message: gossip, refusedEntries } = decoded.value;
-    if (refusedEntries > 0) refuse(from, 'malformed-entry', refusedEntries);
-    if ((topic === 'entries') !== (gossip.type === 'entries')) return refuse(from, 'wrong-topic');
+    if (!decoded.ok) return reject(from, 'malformed-gossip');
+    const { message: gossip, rejectedEntries } = decoded.value;
+    if (rejectedEntries > 0) reject(from, 'malformed-entry', rejectedEntries);
+    if ((topic === 'entries') !== (gossip.type === 'entries')) return reject(from, 'wrong-topic');
     if (gossip.type !== 'entries') return { type: 'gossip', from, gossip };
-    const entries = genuine(from, gossip.entries);
+    const entries = verifiedEntries(from, gossip.entries);
     return entries.length > 0 ? { type: 'gossip', from, gossip: { ...gossip, entries } } : null;
   };
 
   const decodeMessage = (from: NodeId, bytes: Uint8Array): EventDraft | null => {
     const decoded = init.codec.decodeMessage(bytes);
-    if (!decoded.ok) return refuse(from, 'malformed-message');
-    const { message, refusedEntries } = decoded.value;
-    if (refusedEntries > 0) refuse(from, 'malformed-entry', refusedEntries);
+    if (!decoded.ok) return reject(from, 'malformed-message');
+    const { message, rejectedEntries } = decoded.value;
+    if (rejectedEntries > 0) reject(from, 'malformed-entry', rejectedEntries);
     if (message.type !== 'entries') return { type: 'message', from, message };
-    const entries = genuine(from, message.entries);
+    const entries = verifiedEntries(from, message.entries);
     return entries.length > 0 ? { type: 'message', from, message: { ...message, entries } } : null;
   };
 
-  const enqueue = (from: NodeId, bytes: Uint8Array, decode: Decode): boolean => {
+  const enqueue = (from: NodeId, bytes: Uint8Array, decode: DecodeMessage): boolean => {
     const isQueued = init.receive(from, bytes.byteLength, decode);
-    if (!isQueued) refuse(from, 'inbox-full');
+    if (!isQueued) reject(from, 'inbox-full');
     return isQueued;
   };
 

@@ -19,7 +19,7 @@ export const INBOX_LIMITS = {
 } as const;
 
 /** Above this many peers, those with an empty queue and a full bucket are evicted. */
-const PEERS_REMEMBERED = 4096;
+const TRACKED_PEERS_MAX = 4096;
 
 interface Queue<T> {
   readonly peer: NodeId;
@@ -95,7 +95,7 @@ export class Inbox<T> {
   #queueOf(peer: NodeId, nowMs: number): Queue<T> {
     const known = this.#queues.get(peer);
     if (known !== undefined) return known;
-    if (this.#queues.size >= PEERS_REMEMBERED) {
+    if (this.#queues.size >= TRACKED_PEERS_MAX) {
       for (const [other, { items, budget }] of this.#queues) if (items.length === 0 && budget.isFull(nowMs)) this.#queues.delete(other);
     }
     const queue = { peer, items: [], budget: new TokenBucket(INBOX_LIMITS.peerBytesPerS, INBOX_LIMITS.peerBurstBytes, nowMs), bytes: 0 };
@@ -104,11 +104,11 @@ export class Inbox<T> {
   }
 
   /** Longest queue drop, as in stochastic fair queuing. Returns false if the `requester` queue would itself be the longest. */
-  #makeRoom(wanting: Queue<T>, bytes: number): boolean {
+  #makeRoom(requester: Queue<T>, bytes: number): boolean {
     while (this.#bytes + bytes > INBOX_LIMITS.bytesMax) {
-      let longest = wanting;
+      let longest = requester;
       for (const turns of this.#turns) for (const queue of turns) if (queue.bytes > longest.bytes) longest = queue;
-      const newest = longest.bytes > wanting.bytes + bytes ? longest.items.pop() : undefined;
+      const newest = longest.bytes > requester.bytes + bytes ? longest.items.pop() : undefined;
       if (newest === undefined) return false;
       this.#resize(longest, -newest.bytes);
       this.#dropped += 1;

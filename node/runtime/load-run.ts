@@ -6,14 +6,14 @@ import { existsSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fail, ok, type Result } from '../base/errors.ts';
 import type { Manifest, NodeId } from '../core/messages.ts';
-import { isValidCut } from '../plan/cut-for-nodes.ts';
+import { areValidShardCounts } from '../plan/cut-for-nodes.ts';
 import { makePlan, stripeCounts, withoutRows, withStripes } from '../plan/plan.ts';
 import type { Plan } from '../plan/plan-types.ts';
 import type { ValidScenario } from '../plan/scenario-types.ts';
 import { BUILTIN_METRICS } from '../report/builtin-metrics.ts';
 import { HOST_METRICS } from '../report/host-metrics.ts';
 import type { MetricDeclaration, TypeMetrics } from '../report/stats-types.ts';
-import type { Blobs } from './blobs.ts';
+import type { BlobStore } from './blobs.ts';
 import { type Bundle, decodeBundle, unpackBundle } from './bundle.ts';
 import type { RuntimeClock } from './components.ts';
 import { wait } from './runtime-clock.ts';
@@ -29,7 +29,7 @@ export interface LoadedRun {
 }
 
 /** Returns the metrics that thresholds can reference during the run. */
-export const metricsOf = ({ types }: LoadedRun): MetricDeclaration[] => [
+export const runMetricsOf = ({ types }: LoadedRun): MetricDeclaration[] => [
   ...types.flatMap(({ metrics }) => metrics),
   ...BUILTIN_METRICS,
   ...HOST_METRICS,
@@ -51,7 +51,7 @@ export interface LoadRunInit {
   /** Returns the peers to fetch the bundle from. Called before every attempt, because a new node is still discovering peers. */
   readonly from: () => readonly NodeId[];
   readonly clock: RuntimeClock;
-  readonly blobs: Blobs;
+  readonly blobs: BlobStore;
   /** Bundles are unpacked below it. */
   readonly folder: string;
   readonly readScenario: ReadScenario;
@@ -65,7 +65,7 @@ const ATTEMPT_MS = 1_000;
 /** For this long, attempts in which a peer had the bundle but was busy do not count as failures. */
 const BUSY_MS_MAX = 600_000;
 /** A voter is connected to every node and must not query them all. */
-const PEERS_ASKED_MAX = 24;
+const SOURCE_PEERS_MAX = 24;
 
 export async function fetchBundle({
   manifest,
@@ -73,11 +73,11 @@ export async function fetchBundle({
   blobs,
   clock,
 }: Pick<LoadRunInit, 'manifest' | 'from' | 'blobs' | 'clock'>): Promise<Result<Uint8Array>> {
-  const patientUntilMs = clock.nowMs() + BUSY_MS_MAX;
+  const busyDeadlineMs = clock.nowMs() + BUSY_MS_MAX;
   for (let failures = 0; ; ) {
-    const bytes = await blobs.fetch(manifest.bundleHash, [...new Set(from())].slice(0, PEERS_ASKED_MAX));
+    const bytes = await blobs.fetch(manifest.bundleHash, [...new Set(from())].slice(0, SOURCE_PEERS_MAX));
     if (bytes.ok) return bytes;
-    const isBusy = bytes.problems.some(({ code }) => code === 'QUILT_BLOB_BUSY') && clock.nowMs() < patientUntilMs;
+    const isBusy = bytes.problems.some(({ code }) => code === 'QUILT_BLOB_BUSY') && clock.nowMs() < busyDeadlineMs;
     if (!isBusy && ++failures >= ATTEMPTS_MAX) return bytes;
     await wait(clock, ATTEMPT_MS);
   }
@@ -134,7 +134,7 @@ export async function loadRun(init: LoadRunInit): Promise<Result<LoadedRun>> {
     });
   }
   const stripes = manifest.stripes ?? stripeCounts(plan);
-  if (!isValidCut(plan, stripes)) {
+  if (!areValidShardCounts(plan, stripes)) {
     return fail({
       code: 'QUILT_PLAN_DIFFERS',
       message: 'the shard counts in the manifest do not fit the groups of the scenario',

@@ -16,9 +16,9 @@ type WithoutTime<E> = E extends NodeEvent ? Omit<E, 'nowMs'> : never;
 export type EventDraft = WithoutTime<NodeEvent>;
 
 /** Decodes and verifies a received message. Returns null if it is rejected. */
-export type Decode = () => EventDraft | null;
+export type DecodeMessage = () => EventDraft | null;
 
-export interface LoopInit {
+export interface NodeLoopInit {
   readonly clock: RuntimeClock;
   readonly step: (event: NodeEvent) => Effects;
   /** Returns the local time of the core's next wakeup. */
@@ -32,14 +32,14 @@ export interface LoopInit {
   readonly onFault: (error: unknown) => void;
 }
 
-export interface Loop {
+export interface NodeLoop {
   /** Enqueues a local event. Returns false if the loop has stopped. */
   readonly push: (event: EventDraft) => boolean;
   /** Enqueues a message from a peer. Returns false if it was dropped. */
-  readonly receive: (from: NodeId, sizeBytes: number, decode: Decode) => boolean;
+  readonly receive: (from: NodeId, sizeBytes: number, decode: DecodeMessage) => boolean;
   readonly dropped: () => number;
   /** Simulates a paused process: for `forMs`, processes no events and drops incoming messages. */
-  readonly standStill: (forMs: number) => void;
+  readonly pause: (forMs: number) => void;
   readonly stop: () => void;
 }
 
@@ -59,7 +59,7 @@ const VECTOR_ELEMENT_BYTES = 32;
 const JUMP_MS_MIN = 500;
 
 /** Estimates the size of the responses. A request of a few bytes can ask for hundreds of entries or the whole version vector. */
-function answerBytes({ send }: Effects): number {
+function responseBytes({ send }: Effects): number {
   let bytes = 0;
   for (const { message } of send) {
     if (message.type === 'entries') bytes += message.entries.length * ENTRY_BYTES;
@@ -83,15 +83,15 @@ function watchWallClock(clock: RuntimeClock): () => EventDraft[] {
   };
 }
 
-export function createLoop(init: LoopInit): Loop {
+export function createNodeLoop(init: NodeLoopInit): NodeLoop {
   const { clock, isRelaxed } = init;
   const tickMsMax = (): number => (isRelaxed?.() === true ? RELAXED_TICK_MS_MAX : TICK_MS_MAX);
-  const inbox = new Inbox<Decode>(init.isVoter);
+  const inbox = new Inbox<DecodeMessage>(init.isVoter);
   const own: EventDraft[] = [];
   let isTurnAwaited = false;
   let isPumping = false;
   let isStopped = false;
-  let isStill = false;
+  let isPaused = false;
   let tickedAtMs = clock.nowMs();
   let cancelTick: () => void = () => {};
   const clockJump = watchWallClock(clock);
@@ -120,7 +120,7 @@ export function createLoop(init: LoopInit): Loop {
     const event = { ...draft, nowMs: clock.nowMs() } as NodeEvent;
     if (event.type === 'tick') tickedAtMs = event.nowMs;
     const effects = init.step(event);
-    if (event.type === 'message') inbox.charge(event.from, answerBytes(effects));
+    if (event.type === 'message') inbox.charge(event.from, responseBytes(effects));
     await init.perform(effects);
   };
 
@@ -129,7 +129,7 @@ export function createLoop(init: LoopInit): Loop {
 
   const drain = async (): Promise<void> => {
     let yieldAtMs = clock.nowMs() + TURN_MS;
-    while (!isStopped && !isStill) {
+    while (!isStopped && !isPaused) {
       const next = own.shift() ?? inbox.take(clock.nowMs());
       if (next === null) return;
       const event = typeof next === 'function' ? next() : next;
@@ -143,7 +143,7 @@ export function createLoop(init: LoopInit): Loop {
   };
 
   const pump = (): void => {
-    if (isPumping || isStopped || isStill) return;
+    if (isPumping || isStopped || isPaused) return;
     isPumping = true;
     drain()
       .catch(fault)
@@ -173,15 +173,15 @@ export function createLoop(init: LoopInit): Loop {
       return true;
     },
     receive(from, sizeBytes, decode) {
-      if (isStopped || isStill || !inbox.add(from, sizeBytes, decode, clock.nowMs())) return false;
+      if (isStopped || isPaused || !inbox.add(from, sizeBytes, decode, clock.nowMs())) return false;
       pumpAfterTurn();
       return true;
     },
     dropped: () => inbox.dropped,
-    standStill(forMs) {
-      isStill = true;
+    pause(forMs) {
+      isPaused = true;
       clock.after(forMs, () => {
-        isStill = false;
+        isPaused = false;
         pump();
       });
     },

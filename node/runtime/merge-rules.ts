@@ -2,17 +2,17 @@
 
 import type { NodeState } from '../core/state.ts';
 import type { MergeRules } from '../report/merge-windows.ts';
-import { PLACE_LABELS } from '../report/places.ts';
+import { LOCATION_LABELS } from '../report/places.ts';
 
-export function mergeRulesOf({ chain, facts, fold }: NodeState): MergeRules {
+export function mergeRulesOf({ chain, facts, assignmentState }: NodeState): MergeRules {
   return {
     t0SwarmMs: chain.t0SwarmMs,
-    placeOf(node) {
+    locationOf(node) {
       const labels = facts.hellos.get(node)?.body.capabilities.labels;
       if (labels === undefined || chain.roster.get(node)?.role !== 'load') return null;
-      return JSON.stringify(PLACE_LABELS.map((label) => labels[label]));
+      return JSON.stringify(LOCATION_LABELS.map((label) => labels[label]));
     },
     // Such a claim can still lose only if a later coordinator voids its decision.
-    isSettled: (claimId, node) => fold?.holders.get(claimId) === node && facts.claims.get(claimId)?.size === 1,
+    isSettled: (claimId, node) => assignmentState?.holders.get(claimId) === node && facts.claims.get(claimId)?.size === 1,
   };
 }

@@ -7,9 +7,9 @@
 import { isAbsolute, relative, sep } from 'node:path';
 import { type ArtifactCollector, startCollector } from '../artifacts/collector.ts';
 import { artifactsSummary } from '../artifacts/manifest.ts';
-import { finishedNodes, type ManifestOrder, surveyRun, writeManifest } from '../artifacts/manifest-writer.ts';
-import { isEvidence } from '../artifacts/rotation.ts';
-import { type ArtifactStore, isPassing, pause, type StoreProblem } from '../artifacts/store.ts';
+import { auditRunArtifacts, finishedNodes, type ManifestRequest, writeManifest } from '../artifacts/manifest-writer.ts';
+import { isArtifactFile } from '../artifacts/rotation.ts';
+import { type ArtifactStore, abortableDelay, isTransientStoreProblem, type StoreProblem } from '../artifacts/store.ts';
 import type { NodeId, WindowFrame } from '../core/messages.ts';
 import type { ArtifactsSummary, Summary } from '../report/summary-types.ts';
 import { formatBytes, formatCount } from '../report/units.ts';
@@ -18,7 +18,7 @@ import type { EventNote } from './node-names.ts';
 import { windowRecord } from './run-folder.ts';
 
 /** The artifact options of a run. */
-export interface ArtifactsChoice {
+export interface ArtifactsOptions {
   readonly store: ArtifactStore;
   /** Upload interval for open files. Newer data is lost if the node dies. */
   readonly everyMs: number;
@@ -28,7 +28,7 @@ export interface ArtifactsChoice {
 
 /** The required subset of NodeProcessInit. */
 export interface NodeArtifactsInit {
-  readonly artifacts?: ArtifactsChoice;
+  readonly artifacts?: ArtifactsOptions;
   readonly config: { readonly self: NodeId };
   readonly dataFolder: string;
   /** The folder of the report, which is either inside the data folder or contains it. */
@@ -38,7 +38,7 @@ export interface NodeArtifactsInit {
 }
 type Note = (level: EventNote['level'], text: string) => void;
 
-export interface SurveyOrder {
+export interface ArtifactSurveyRequest {
   readonly summary: Summary;
   /** Returns the connected peers. A node that has not finished and stays disconnected for a while is no longer waited for. */
   readonly peers: () => readonly NodeId[];
@@ -54,7 +54,7 @@ export interface NodeArtifacts {
   /** Uploads the remaining files. */
   finish(): Promise<void>;
   /** Waits for the other nodes and reports what is missing. Resolves to null if no run began on this node. */
-  survey(order: SurveyOrder): Promise<ArtifactsSummary | null>;
+  survey(order: ArtifactSurveyRequest): Promise<ArtifactsSummary | null>;
   /** Shortens the shutdown. Files that are not uploaded within HURRY_MS stay on disk. */
   hurry(): void;
   /** Describes what a slow shutdown is waiting for, or returns null. */
@@ -73,8 +73,8 @@ const HURRY_MS = 2_500;
  * keep a paid instance running.
  */
 const REFUSED_MS_MAX = 15_000;
-const LOOK_MS = 500;
-const LOOK_MS_MAX = 5_000;
+const POLL_MS = 500;
+const POLL_MS_MAX = 5_000;
 /** Longer than the mesh needs to reconnect after a brief outage. */
 const AWAY_MS = 10_000;
 /** Has the same record format as windows.bin (run-folder.ts). */
@@ -82,12 +82,12 @@ export const OWN_WINDOWS = 'own-windows.bin';
 
 /** Returns null if the run has no store. */
 export const createNodeArtifacts = (init: NodeArtifactsInit, note: Note): NodeArtifacts | null =>
-  init.artifacts === undefined ? null : new Running(init, init.artifacts, note);
+  init.artifacts === undefined ? null : new ArtifactUploader(init, init.artifacts, note);
 
 /** Lifecycle: idle, collecting, finishing. */
-class Running implements NodeArtifacts {
+class ArtifactUploader implements NodeArtifacts {
   readonly #init: NodeArtifactsInit;
-  readonly #choice: ArtifactsChoice;
+  readonly #options: ArtifactsOptions;
   readonly #note: Note;
   /** Aborts everything, whereas `#sending` aborts only this node's uploads. */
   readonly #ending = new AbortController();
@@ -98,11 +98,11 @@ class Running implements NodeArtifacts {
   #isFinishing = false;
   #waitingFor: () => string | null = () => null;
   /** Set by the last non-transient problem, with the number of files confirmed before it. */
-  #refusal: { readonly confirmedFiles: number } | null = null;
+  #rejection: { readonly confirmedFiles: number } | null = null;
 
-  constructor(init: NodeArtifactsInit, choice: ArtifactsChoice, note: Note) {
+  constructor(init: NodeArtifactsInit, options: ArtifactsOptions, note: Note) {
     this.#init = init;
-    this.#choice = choice;
+    this.#options = options;
     this.#note = note;
   }
 
@@ -110,7 +110,7 @@ class Running implements NodeArtifacts {
     if (this.#runId !== null) return;
     this.#runId = runId;
     const { config, clock, log } = this.#init;
-    const { store, random, everyMs } = this.#choice;
+    const { store, random, everyMs } = this.#options;
     this.#collector = startCollector({
       store,
       runId,
@@ -130,18 +130,18 @@ class Running implements NodeArtifacts {
 
   #onProblem(problem: StoreProblem): void {
     this.#init.log.warn({ ...problem }, 'artifacts');
-    this.#note('warning', `artifacts are waiting on this machine: ${sentence(problem)}`);
+    this.#note('warning', `artifacts are waiting on this machine: ${formatStoreProblem(problem)}`);
     void this.#collector.then((collector) => {
-      if (collector === null || isPassing(problem)) return;
-      this.#refusal = { confirmedFiles: collector.counters().confirmedFiles };
-      if (this.#isFinishing) this.#giveUpIfRefused(collector);
+      if (collector === null || isTransientStoreProblem(problem)) return;
+      this.#rejection = { confirmedFiles: collector.counters().confirmedFiles };
+      if (this.#isFinishing) this.#abortIfRejected(collector);
     });
   }
 
-  #giveUpIfRefused(collector: ArtifactCollector): void {
-    if (this.#refusal === null) return;
+  #abortIfRejected(collector: ArtifactCollector): void {
+    if (this.#rejection === null) return;
     this.#init.clock.after(REFUSED_MS_MAX, () => {
-      if (collector.counters().confirmedFiles === this.#refusal?.confirmedFiles) this.#sending.abort();
+      if (collector.counters().confirmedFiles === this.#rejection?.confirmedFiles) this.#sending.abort();
     });
   }
 
@@ -155,41 +155,44 @@ class Running implements NodeArtifacts {
     if (collector === null) return;
     this.#isFinishing = true;
     clock.after(UPLOAD_MS_MAX, () => this.#ending.abort());
-    this.#giveUpIfRefused(collector);
+    this.#abortIfRejected(collector);
     this.#waitingFor = () => {
       const { waitingFiles, waitingBytes } = collector.counters();
       return `this node is still uploading ${formatCount(waitingFiles)} file(s), ${formatBytes(waitingBytes)}`;
     };
-    const { isWhole, left, counters } = await collector.finish(AbortSignal.any([this.#ending.signal, this.#sending.signal]));
+    const { isComplete, remaining, counters } = await collector.finish(AbortSignal.any([this.#ending.signal, this.#sending.signal]));
     this.#waitingFor = () => null;
     log.info({ ...counters }, 'artifacts');
-    if (isWhole) return;
-    this.#note('error', `artifacts: ${left.length} files (${counters.waitingBytes} bytes) could not be uploaded and remain in .artifacts`);
+    if (isComplete) return;
+    this.#note(
+      'error',
+      `artifacts: ${remaining.length} files (${counters.waitingBytes} bytes) could not be uploaded and remain in .artifacts`,
+    );
   }
 
-  async survey({ summary, peers, isAuthor }: SurveyOrder): Promise<ArtifactsSummary | null> {
-    const { store } = this.#choice;
+  async survey({ summary, peers, isAuthor }: ArtifactSurveyRequest): Promise<ArtifactsSummary | null> {
+    const { store } = this.#options;
     if (this.#runId === null) return null;
     const names = new Map(summary.nodes.map(({ node, name }) => [node, name]));
     const order = { store, runId: this.#runId, roster: [...names.keys()] };
     const lost = new Set(summary.nodes.filter(({ state }) => state === 'lost').map(({ node }) => node));
-    await this.#othersDone({ ...order, roster: order.roster.filter((node) => !lost.has(node)), signal: this.#ending.signal }, peers);
+    await this.#waitForOthers({ ...order, roster: order.roster.filter((node) => !lost.has(node)), signal: this.#ending.signal }, peers);
     this.#waitingFor = () => null;
     const limit = new AbortController();
     const cancel = this.#init.clock.after(this.#isHurried ? HURRY_MS : SURVEY_MS_MAX, () => limit.abort());
-    const surveyed = await (isAuthor ? writeManifest : surveyRun)({ ...order, signal: limit.signal });
+    const surveyed = await (isAuthor ? writeManifest : auditRunArtifacts)({ ...order, signal: limit.signal });
     cancel();
     if (surveyed.ok) return artifactsSummary(store.address, surveyed.value, names);
-    const problem = surveyed.problems.map(sentence).join('; ');
+    const problem = surveyed.problems.map(formatStoreProblem).join('; ');
     return { store: store.address, files: 0, bytes: 0, gaps: [], gapsLeftOut: 0, problem };
   }
 
   /** Waits until every node has either uploaded its final list or disconnected. */
-  async #othersDone(order: ManifestOrder, peers: () => readonly NodeId[]): Promise<void> {
+  async #waitForOthers(order: ManifestRequest, peers: () => readonly NodeId[]): Promise<void> {
     const { clock, config, log } = this.#init;
     const seenMs = new Map<NodeId, number>();
     let waiting = order.roster.filter((node) => node !== config.self);
-    let lookMs = LOOK_MS;
+    let pollMs = POLL_MS;
     while (waiting.length > 0 && !order.signal.aborted) {
       // Check connections before final lists, so that a node that finishes and exits in between counts as finished.
       const nowMs = clock.nowMs();
@@ -202,8 +205,8 @@ class Running implements NodeArtifacts {
       if (waiting.length === 0) return;
       log.info({ waiting: waiting.length }, 'artifacts: other nodes are still uploading');
       this.#waitingFor = () => `${waiting.length} other node${waiting.length === 1 ? ' is' : 's are'} still uploading artifacts`;
-      await pause(clock, lookMs, order.signal);
-      lookMs = Math.min(lookMs * 1.5, LOOK_MS_MAX);
+      await abortableDelay(clock, pollMs, order.signal);
+      pollMs = Math.min(pollMs * 1.5, POLL_MS_MAX);
     }
   }
 
@@ -223,10 +226,10 @@ class Running implements NodeArtifacts {
   }
 }
 
-const sentence = ({ message, hint }: StoreProblem): string => (hint === undefined ? message : `${message} (${hint})`);
+const formatStoreProblem = ({ message, hint }: StoreProblem): string => (hint === undefined ? message : `${message} (${hint})`);
 
 /** Subfolders of a data folder that are not artifacts and may hold credentials: databases, scenario files and blobs for peers. */
-const OTHERS_BELOW_DATA = /^(store|blobs|bundles|earlier)\//;
+const EXCLUDED_DATA_FOLDERS = /^(store|blobs|bundles|earlier)\//;
 
 /**
  * Selects the files to collect: the data folder if it contains the report, otherwise the run folder's top-level files
@@ -234,11 +237,11 @@ const OTHERS_BELOW_DATA = /^(store|blobs|bundles|earlier)\//;
  */
 function sourcesOf({ dataFolder, runFolder }: NodeArtifactsInit): { folder: string; isWanted: (path: string) => boolean } {
   const inside = relative(runFolder.path, dataFolder).split(sep).join('/');
-  const isOfData = (path: string): boolean => !OTHERS_BELOW_DATA.test(path);
+  const isOfData = (path: string): boolean => !EXCLUDED_DATA_FOLDERS.test(path);
   if (inside === '' || inside.startsWith('..') || isAbsolute(inside)) {
-    return { folder: dataFolder, isWanted: (path) => isEvidence(path) && isOfData(path) };
+    return { folder: dataFolder, isWanted: (path) => isArtifactFile(path) && isOfData(path) };
   }
   const own = `${inside}/`;
   const isOwn = (path: string): boolean => (path.startsWith(own) ? isOfData(path.slice(own.length)) : !path.includes('/'));
-  return { folder: runFolder.path, isWanted: (path) => isEvidence(path) && isOwn(path) };
+  return { folder: runFolder.path, isWanted: (path) => isArtifactFile(path) && isOwn(path) };
 }

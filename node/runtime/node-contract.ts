@@ -3,19 +3,19 @@
 
 import type { ExitName } from '../base/errors.ts';
 import type { NodeConfig } from '../core/config.ts';
-import type { Departure, Restored, SignalMode } from '../core/events.ts';
-import type { Entry, NodeId, SignedOrder } from '../core/messages.ts';
-import type { Hands } from '../goblin/hands.ts';
+import type { Departure, RestoredState, SignalMode } from '../core/events.ts';
+import type { Entry, NodeId, SignedCommand } from '../core/messages.ts';
+import type { FaultExecutor } from '../goblin/hands.ts';
 import type { Series } from '../report/stats-types.ts';
 import type { Summary } from '../report/summary-types.ts';
 import type { MessageCodec } from '../wire/message-codec.ts';
 import type { SearchedSwarm, SearchPlan, SearchProgress } from './capacity-search.ts';
 import type { RunReport } from './collector.ts';
 import type { MeshHandlers, RuntimeClock, RuntimeLog, RuntimeMesh, RuntimeStore, SpawnWorker } from './components.ts';
-import type { ControlAnswer, ControlRequest } from './control.ts';
+import type { ControlRequest, ControlResponse } from './control.ts';
 import type { ReadScenario } from './load-run.ts';
-import type { ArtifactsChoice } from './node-artifacts.ts';
-import type { OutputsChoice } from './node-outputs.ts';
+import type { ArtifactsOptions } from './node-artifacts.ts';
+import type { OutputsOptions } from './node-outputs.ts';
 import type { StatusView } from './node-status.ts';
 import type { RunFolder } from './run-folder.ts';
 
@@ -31,7 +31,7 @@ export interface NodeProcessInit {
   /** The 32-byte seed of the node's identity, which signs its windows and batches. Never log it. */
   readonly privateKey: Uint8Array;
   readonly config: NodeConfig;
-  readonly restored: Restored;
+  readonly restored: RestoredState;
   readonly clock: RuntimeClock;
   readonly log: RuntimeLog;
   readonly mesh: RuntimeMesh;
@@ -55,11 +55,11 @@ export interface NodeProcessInit {
   /** Returns the series that the node itself adds to a window of this duration, such as the cost of its instance. */
   readonly ownSeries: (durationMs: number) => readonly Series[];
   /** For a scout: the fault executor and the IP addresses of its host. */
-  readonly scout?: { readonly hands: Hands; readonly addresses: readonly string[] };
+  readonly scout?: { readonly hands: FaultExecutor; readonly addresses: readonly string[] };
   /** If omitted, artifacts stay on the local disk. */
-  readonly artifacts?: ArtifactsChoice;
+  readonly artifacts?: ArtifactsOptions;
   /** If omitted, no metrics are exported during the run. */
-  readonly outputs?: OutputsChoice | undefined;
+  readonly outputs?: OutputsOptions | undefined;
 }
 
 export interface NodeProcess {
@@ -68,14 +68,14 @@ export interface NodeProcess {
   readonly exited: Promise<NodeExit>;
   /** Stores a bundle so that peers can fetch it, and returns its hash. */
   putBundle(bytes: Uint8Array): string;
-  order(order: SignedOrder): void;
+  submitCommand(order: SignedCommand): void;
   signal(mode: SignalMode, why?: Departure): void;
   /**
    * Called by the parent of other nodes when one of their processes has exited, so that its shards need not wait for
    * its lease to expire.
    */
   nodeExited(node: NodeId): void;
-  control(request: ControlRequest): Promise<ControlAnswer>;
+  control(request: ControlRequest): Promise<ControlResponse>;
   /** Feeds a capacity search with the windows that this node counts as a voter. Returns its `poll` function, which never rejects. */
   startSearch(plan: SearchPlan): (swarm: SearchedSwarm) => Promise<SearchProgress | null>;
   status(): StatusView;

@@ -3,7 +3,7 @@
 
 import type { NodeId, WindowFrame } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
-import { checkArrival, type Gate, shouldThrottle } from '../delivery/gate.ts';
+import { checkArrival, type DeliveryGate, shouldThrottle } from '../delivery/gate.ts';
 import { type DeliveryView, EMPTY_VIEW } from '../delivery/messages.ts';
 import { keepsLog, watchDeliveryView } from '../delivery/view.ts';
 import { decodeDelivery, deliveryTypeOf } from '../wire/delivery-codec.ts';
@@ -33,7 +33,7 @@ export class NodeDelivery {
   readonly #init: NodeDeliveryInit;
   readonly #sender: WindowSender;
   readonly #nextView: () => DeliveryView | null;
-  readonly #gate: Gate = new Map();
+  readonly #gate: DeliveryGate = new Map();
   #view = EMPTY_VIEW;
   #hasReplica = false;
   #queuedBytes = 0;
@@ -75,10 +75,10 @@ export class NodeDelivery {
   receive(from: NodeId, bytes: Uint8Array): boolean {
     const { state, clock, count } = this.#init;
     const role = state.facts.hellos.get(from)?.body.role ?? null;
-    const refusal = checkArrival(this.#gate, this.#view, { from, role, type: deliveryTypeOf(bytes), bytes: bytes.length }, clock.nowMs());
-    if (refusal === null) this.#route(from, bytes);
-    else count(refusal);
-    return refusal === null || !shouldThrottle(refusal);
+    const rejection = checkArrival(this.#gate, this.#view, { from, role, type: deliveryTypeOf(bytes), bytes: bytes.length }, clock.nowMs());
+    if (rejection === null) this.#route(from, bytes);
+    else count(rejection);
+    return rejection === null || !shouldThrottle(rejection);
   }
 
   fromReplica(message: FromReplica): void {

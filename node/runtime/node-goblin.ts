@@ -4,208 +4,211 @@
 
 import type { NodeState } from '../core/state.ts';
 import { faultLeaseUntilMs, isActing } from '../core/view.ts';
-import { type Book, bookOf } from '../goblin/book.ts';
-import { exitedOnPurpose, isFor, obstacleOf, surroundingsOf } from '../goblin/cast.ts';
-import { DIRECT_MS, type Direction, direct, stretchToJudge } from '../goblin/director.ts';
-import { createDuties, dutiesOf } from '../goblin/duties.ts';
-import type { Hands } from '../goblin/hands.ts';
-import { notesOf } from '../goblin/play-notes.ts';
-import { playsOf } from '../goblin/plays.ts';
-import { judgeWithoutWindows, type RecentJudgements, type Stretch } from '../goblin/recent.ts';
-import type { Outcome, Play, Task } from '../goblin/types.ts';
-import { type Answer, clipped, fitForLog, type Word } from '../goblin/words.ts';
-import type { Timetable } from '../plan/fault-types.ts';
+import { type FaultState, faultStateOf } from '../goblin/book.ts';
+import { exitedOnPurpose, isFaultTarget, peerContextOf, startBlockerOf } from '../goblin/cast.ts';
+import { DISPATCH_INTERVAL_MS, type DispatcherContext, evaluationInterval, scheduleFaults } from '../goblin/director.ts';
+import { createFaultAssignments, dueFaultActions } from '../goblin/duties.ts';
+import type { FaultExecutor } from '../goblin/hands.ts';
+import { injectionEventsOf } from '../goblin/play-notes.ts';
+import { injectionsOf } from '../goblin/plays.ts';
+import { evaluateWithoutWindows, type RecentEvaluations, type SwarmInterval } from '../goblin/recent.ts';
+import type { FaultOutcome, FaultTask, Injection } from '../goblin/types.ts';
+import { type FaultMessage, type PreflightReport, truncateForLog, truncateOutcome } from '../goblin/words.ts';
+import type { FaultSchedule } from '../plan/fault-types.ts';
 import type { Note } from '../report/notes.ts';
 import type { RuntimeClock } from './components.ts';
 import type { EventDraft } from './loop.ts';
 
-export interface NodeGoblinInit {
+export interface NodeFaultSchedulerInit {
   readonly clock: RuntimeClock;
   readonly state: NodeState;
-  readonly hands: Hands;
+  readonly executor: FaultExecutor;
   /** The addresses of a scout's host. */
   readonly addresses: readonly string[];
   /** Evaluates recent statistics. The callback may be called asynchronously. */
-  readonly judgeRecent: (stretch: Stretch, answer: (judged: RecentJudgements) => void) => void;
+  readonly evaluateRecent: (stretch: SwarmInterval, answer: (judged: RecentEvaluations) => void) => void;
   readonly emit: (event: EventDraft) => void;
   readonly note: (note: Note) => void;
   /** Called after each note with the injections that a report would have to show if all nodes died now. */
-  readonly keep?: (plays: readonly Play[]) => void;
+  readonly persistInjections?: (plays: readonly Injection[]) => void;
 }
 
-export interface GoblinRun {
-  readonly timetable: Timetable | undefined;
+export interface FaultSchedulerRun {
+  readonly schedule: FaultSchedule | undefined;
   readonly seed: number;
   readonly durationMs: number;
 }
 
-const NO_FAULTS: Timetable = { faults: [], steady: [], steadyOverMs: 0, scoutsExpected: 0 };
+const NO_FAULTS: FaultSchedule = { faults: [], steady: [], steadyOverMs: 0, scoutsExpected: 0 };
 /** Debounce delay, because entries from hundreds of nodes arrive together. */
-const SOON_MS = 50;
+const DEBOUNCE_MS = 50;
 /** A scout that is still starting may be the missing peer of another scout, or may accept the fault. */
 const REFUSED_MS_MIN = 3000;
 
-export class NodeGoblin {
-  readonly #init: NodeGoblinInit;
-  readonly #duties = createDuties();
+export class NodeFaultScheduler {
+  readonly #init: NodeFaultSchedulerInit;
+  readonly #assignments = createFaultAssignments();
   /** Tasks whose end the executor has not reported. */
   readonly #unhealed = new Set<string>();
   /** Keys of the fault reports and notes already emitted. */
-  readonly #said = new Set<string>();
-  #direction: Direction | null = null;
+  readonly #emitted = new Set<string>();
+  #direction: DispatcherContext | null = null;
   /** The latest evaluation from the statistics, while this node is the acting coordinator. */
-  #judged: RecentJudgements | null = null;
-  #isJudging = false;
-  #noted: Book | null = null;
+  #evaluation: RecentEvaluations | null = null;
+  #isEvaluating = false;
+  #noted: FaultState | null = null;
   #obstacle = { text: '', sinceMs: 0 };
-  #isAnswering = false;
+  #isPreflighting = false;
   #dueMs = Number.POSITIVE_INFINITY;
   #cancelTimer: () => void = () => {};
   #isClosed = false;
 
-  constructor(init: NodeGoblinInit) {
+  constructor(init: NodeFaultSchedulerInit) {
     this.#init = init;
   }
 
   /** Call before the core receives the plan, so that it does not start without the scouts. */
-  begin({ timetable = NO_FAULTS, seed, durationMs }: GoblinRun): void {
+  begin({ schedule = NO_FAULTS, seed, durationMs }: FaultSchedulerRun): void {
     const { state } = this.#init;
-    this.#direction = { state, timetable, seed, durationMs, heldSinceMs: new Map() };
-    if (timetable !== NO_FAULTS || bookOf(state).pages.size > 0) this.#look();
+    this.#direction = { state, faultSchedule: schedule, seed, durationMs, heldSinceMs: new Map() };
+    if (schedule !== NO_FAULTS || faultStateOf(state).injections.size > 0) this.#tick();
   }
 
   /** Call when a fault entry is added to the log. */
   wake(): void {
-    this.#lookIn(SOON_MS);
+    this.#scheduleTick(DEBOUNCE_MS);
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#cancelTimer();
-    await this.#init.hands.close();
+    await this.#init.executor.close();
   }
 
   #swarmNowMs(): number {
     return this.#init.clock.nowMs() + this.#init.state.clock.offsetMs;
   }
 
-  #lookIn(ms: number): void {
+  #scheduleTick(ms: number): void {
     const { clock } = this.#init;
     if (this.#isClosed || this.#dueMs <= clock.nowMs() + ms) return;
     this.#cancelTimer();
     this.#dueMs = clock.nowMs() + ms;
     this.#cancelTimer = clock.after(ms, () => {
       this.#dueMs = Number.POSITIVE_INFINITY;
-      this.#look();
+      this.#tick();
     });
   }
 
-  #look(): void {
-    const { state, clock, hands } = this.#init;
-    this.#lookIn(DIRECT_MS / 2);
-    hands.renew(faultLeaseUntilMs(state));
-    if (state.config.role === 'scout' && state.chain.manifest !== null) void this.#answer();
+  #tick(): void {
+    const { state, clock, executor } = this.#init;
+    this.#scheduleTick(DISPATCH_INTERVAL_MS / 2);
+    executor.renew(faultLeaseUntilMs(state));
+    if (state.config.role === 'scout' && state.chain.manifest !== null) void this.#preflight();
     if (this.#direction !== null) this.#direct(this.#direction);
-    for (const duty of dutiesOf(state, this.#duties, clock.nowMs())) {
-      if (duty.do === 'carry-out') this.#carryOut(duty.task);
-      else if (duty.do === 'heal') hands.heal(duty.id, duty.why);
-      else this.#tell(duty.id, duty.outcome, clock.nowMs());
+    for (const duty of dueFaultActions(state, this.#assignments, clock.nowMs())) {
+      if (duty.do === 'carry-out') this.#execute(duty.task);
+      else if (duty.do === 'heal') executor.heal(duty.id, duty.why);
+      else this.#reportOutcome(duty.id, duty.outcome, clock.nowMs());
     }
     this.#note();
   }
 
   #isNew(key: string): boolean {
-    if (this.#said.has(key)) return false;
-    this.#said.add(key);
+    if (this.#emitted.has(key)) return false;
+    this.#emitted.add(key);
     return true;
   }
 
-  #say(word: Word): void {
+  #emitReport(word: FaultMessage): void {
     this.#init.emit({ type: 'word', word });
   }
 
-  #direct(direction: Direction): void {
+  #direct(direction: DispatcherContext): void {
     const { state, clock } = this.#init;
-    if (state.chain.t0SwarmMs === null) this.#holdStart(direction.timetable);
+    if (state.chain.t0SwarmMs === null) this.#holdStart(direction.faultSchedule);
     if (!isActing(state, clock.nowMs())) {
-      this.#judged = null;
+      this.#evaluation = null;
       return;
     }
     for (const { id, node } of exitedOnPurpose(state, this.#swarmNowMs()))
       if (this.#isNew(`exited ${id} ${node}`)) this.#init.emit({ type: 'node-exited', node });
     if (state.chain.t0SwarmMs === null || state.chain.phase === 'sealed') return;
-    const stretch = stretchToJudge(direction.timetable, state.chain.t0SwarmMs, this.#swarmNowMs());
-    const trivial = judgeWithoutWindows(direction.timetable, stretch);
+    const stretch = evaluationInterval(direction.faultSchedule, state.chain.t0SwarmMs, this.#swarmNowMs());
+    const trivial = evaluateWithoutWindows(direction.faultSchedule, stretch);
     // Busy statistics must not delay a fault, so the previous evaluation is used in the meantime.
-    if (trivial !== null || this.#isJudging) return this.#cue(direction, trivial ?? this.#judged);
-    this.#isJudging = true;
-    this.#init.judgeRecent(stretch, (judged) => {
-      this.#isJudging = false;
+    if (trivial !== null || this.#isEvaluating) return this.#dispatch(direction, trivial ?? this.#evaluation);
+    this.#isEvaluating = true;
+    this.#init.evaluateRecent(stretch, (judged) => {
+      this.#isEvaluating = false;
       if (this.#isClosed || !isActing(state, clock.nowMs())) return;
-      this.#judged = judged;
-      this.#cue(direction, judged);
+      this.#evaluation = judged;
+      this.#dispatch(direction, judged);
     });
   }
 
-  #cue(direction: Direction, judged: RecentJudgements | null): void {
+  #dispatch(direction: DispatcherContext, judged: RecentEvaluations | null): void {
     if (judged === null) return;
-    for (const word of direct(direction, judged, this.#swarmNowMs())) if (this.#isNew(`${word.say} ${word.id}`)) this.#say(word);
+    for (const word of scheduleFaults(direction, judged, this.#swarmNowMs()))
+      if (this.#isNew(`${word.say} ${word.id}`)) this.#emitReport(word);
   }
 
-  #holdStart(timetable: Timetable): void {
+  #holdStart(timetable: FaultSchedule): void {
     const { state, clock, emit } = this.#init;
-    const obstacle = obstacleOf(state, timetable);
-    const text = clipped(obstacle?.text ?? '');
+    const obstacle = startBlockerOf(state, timetable);
+    const text = truncateForLog(obstacle?.text ?? '');
     if (text !== this.#obstacle.text) {
       this.#obstacle = { text, sinceMs: clock.nowMs() };
       emit({ type: 'hold', why: obstacle === null ? null : text });
     }
-    const isFinal = obstacle?.isRefusal === true && clock.nowMs() - this.#obstacle.sinceMs >= REFUSED_MS_MIN;
+    const isFinal = obstacle?.isRejection === true && clock.nowMs() - this.#obstacle.sinceMs >= REFUSED_MS_MIN;
     if (isFinal) emit({ type: 'abort-wanted', reason: 'setup-failed', message: text });
   }
 
   /** Runs a scout's preflight check on the most severe round of each fault. Once load is running, the check is not repeated. */
-  async #answer(): Promise<void> {
-    const { state, hands, addresses } = this.#init;
-    const book = bookOf(state);
-    if (this.#isNew('here')) this.#say({ say: 'here', addresses });
-    if (this.#isAnswering || (state.chain.phase !== 'claiming' && book.answers.has(state.config.self))) return;
+  async #preflight(): Promise<void> {
+    const { state, executor, addresses } = this.#init;
+    const book = faultStateOf(state);
+    if (this.#isNew('here')) this.#emitReport({ say: 'here', addresses });
+    if (this.#isPreflighting || (state.chain.phase !== 'claiming' && book.preflightReports.has(state.config.self))) return;
     const scouts = [...book.addresses.keys()].filter((node) => node !== state.config.self).length;
     if (!this.#isNew(`answer ${book.planned.size} ${scouts}`)) return;
-    this.#isAnswering = true;
-    const refusals: Answer['refusals'][number][] = [];
+    this.#isPreflighting = true;
+    const refusals: PreflightReport['refusals'][number][] = [];
     for (const [name, rounds] of book.planned) {
       const fault = rounds.at(-1)?.fault;
-      const why = fault !== undefined && isFor(fault, state.config) ? await hands.refusal(fault, surroundingsOf(state)) : null;
-      if (why !== null) refusals.push({ name, why: clipped(why) });
+      const why = fault !== undefined && isFaultTarget(fault, state.config) ? await executor.preflight(fault, peerContextOf(state)) : null;
+      if (why !== null) refusals.push({ name, why: truncateForLog(why) });
     }
-    this.#isAnswering = false;
-    this.#say({ say: 'answer', faults: book.planned.size, scouts, refusals });
+    this.#isPreflighting = false;
+    this.#emitReport({ say: 'answer', faults: book.planned.size, scouts, refusals });
   }
 
-  #carryOut(task: Task): void {
-    const { hands, emit } = this.#init;
+  #execute(task: FaultTask): void {
+    const { executor, emit } = this.#init;
     this.#unhealed.add(task.id);
-    emit({ type: 'breaking', isBreaking: true });
-    hands.carryOut(task, (outcome, atMs) => {
-      this.#tell(task.id, outcome, atMs);
+    emit({ type: 'breaking', hasActiveFault: true });
+    executor.apply(task, (outcome, atMs) => {
+      this.#reportOutcome(task.id, outcome, atMs);
       if (outcome.is === 'applied') return;
-      this.#duties.open.delete(task.id);
+      this.#assignments.open.delete(task.id);
       this.#unhealed.delete(task.id);
-      emit({ type: 'breaking', isBreaking: this.#unhealed.size > 0 });
+      emit({ type: 'breaking', hasActiveFault: this.#unhealed.size > 0 });
     });
   }
 
-  #tell(id: string, outcome: Outcome, atMs: number): void {
-    this.#say({ say: 'done', id, atSwarmMs: Math.round(atMs + this.#init.state.clock.offsetMs), outcome: fitForLog(outcome) });
+  #reportOutcome(id: string, outcome: FaultOutcome, atMs: number): void {
+    this.#emitReport({ say: 'done', id, atSwarmMs: Math.round(atMs + this.#init.state.clock.offsetMs), outcome: truncateOutcome(outcome) });
   }
 
   #note(): void {
-    const { state, note, keep } = this.#init;
-    if (this.#noted === bookOf(state)) return;
-    this.#noted = bookOf(state);
-    const fresh = playsOf(state).flatMap((play) => [...notesOf(play, this.#swarmNowMs())].filter(([key]) => this.#isNew(key)));
+    const { state, note, persistInjections } = this.#init;
+    if (this.#noted === faultStateOf(state)) return;
+    this.#noted = faultStateOf(state);
+    const fresh = injectionsOf(state).flatMap((play) =>
+      [...injectionEventsOf(play, this.#swarmNowMs())].filter(([key]) => this.#isNew(key)),
+    );
     for (const [, line] of fresh) note(line);
-    if (fresh.length > 0) keep?.(playsOf(state, true));
+    if (fresh.length > 0) persistInjections?.(injectionsOf(state, true));
   }
 }

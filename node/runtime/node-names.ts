@@ -1,9 +1,9 @@
 // Formats the core's report events as notes for the event list, using the nodes' display names.
 
-import type { Report } from '../core/events.ts';
+import type { NodeReportEvent } from '../core/events.ts';
 import type { NodeId } from '../core/messages.ts';
 import type { Note, SpanMark } from '../report/notes.ts';
-import { orderText } from '../report/order-words.ts';
+import { scaleCommandText } from '../report/order-words.ts';
 import { plural } from '../report/units.ts';
 
 export interface EventNote extends Note {
@@ -18,16 +18,21 @@ const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 const election = (is: SpanMark['is'], agoMs = 0): SpanMark[] => [{ kind: 'election', key: 'coordinator', is, agoMs }];
 
 /** A loss lasts from the node's last contact until others claim its shards or, if it had none, until it was declared down. */
-const lossOf = ({ node, silentMs, shards }: Extract<Report, { event: 'down' }>): SpanMark[] => [
+const lossOf = ({ node, silentMs, shards }: Extract<NodeReportEvent, { event: 'down' }>): SpanMark[] => [
   { kind: 'loss', key: node, is: shards === 0 ? 'whole' : 'begin', agoMs: silentMs },
 ];
 
-function scaledNote({ group, factor, fromMs, agoMs }: Extract<Report, { event: 'scaled' }>): Note {
+function scaledNote({ group, factor, fromMs, agoMs }: Extract<NodeReportEvent, { event: 'scaled' }>): Note {
   const spans: SpanMark[] = [{ kind: 'scale', key: group, is: factor === 1 ? 'end' : 'begin', agoMs }];
-  return { kind: 'scale', level: 'info', text: `operator: ${orderText({ group, factor })} from ${Math.round(fromMs / 1000)} s`, spans };
+  return {
+    kind: 'scale',
+    level: 'info',
+    text: `operator: ${scaleCommandText({ group, factor })} from ${Math.round(fromMs / 1000)} s`,
+    spans,
+  };
 }
 
-function movedNote(report: Extract<Report, { event: 'moved' | 'moved-more' }>, name: (node: NodeId) => string): Note {
+function movedNote(report: Extract<NodeReportEvent, { event: 'moved' | 'moved-more' }>, name: (node: NodeId) => string): Note {
   const key = String(report.handover);
   const shards = plural(report.shards, 'shard');
   if (report.event === 'moved-more') {
@@ -39,7 +44,7 @@ function movedNote(report: Extract<Report, { event: 'moved' | 'moved-more' }>, n
 }
 
 /** Omits the duration, which differs slightly between nodes and is shown as the length of the span. */
-function takenOverNote(report: Extract<Report, { event: 'taken-over' }>, name: (node: NodeId) => string): Note {
+function takenOverNote(report: Extract<NodeReportEvent, { event: 'taken-over' }>, name: (node: NodeId) => string): Note {
   const { handover, shards, lost } = report;
   const spans: SpanMark[] = [
     { kind: 'move', key: String(handover), is: 'end' },
@@ -50,7 +55,7 @@ function takenOverNote(report: Extract<Report, { event: 'taken-over' }>, name: (
 }
 
 /** Converts a report event of the core to a line of the event list. */
-export function noteOf(report: Report, name: (node: NodeId) => string, self: NodeId): Note {
+export function noteOf(report: NodeReportEvent, name: (node: NodeId) => string, self: NodeId): Note {
   switch (report.event) {
     case 'became-coordinator':
       return {

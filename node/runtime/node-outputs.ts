@@ -6,9 +6,9 @@ import type { NodeConfig } from '../core/config.ts';
 import { firstManifest, type NodeState } from '../core/state.ts';
 import type { NodeOutput, OpenNodeOutput, RunOutputTypes } from '../outputs/output.ts';
 import type { RowFile } from '../outputs/row-file.ts';
-import type { Scrape } from '../outputs/scrape.ts';
-import { absorbHostWindow, HOST_DECLARATIONS } from '../report/host-families.ts';
-import { absorbWindow, createFamilies, type Family } from '../report/metric-families.ts';
+import type { ScrapeServer } from '../outputs/scrape.ts';
+import { addHostWindow, HOST_DECLARATIONS } from '../report/host-families.ts';
+import { addWindowToFamilies, createFamilies, type MetricFamily } from '../report/metric-families.ts';
 import type { MetricSnapshot } from '../report/metric-snapshot.ts';
 import type { MetricDeclaration, Window } from '../report/stats-types.ts';
 import type { RuntimeClock, RuntimeLog } from './components.ts';
@@ -19,15 +19,15 @@ import { declarationsOf, sourceOf } from './output-labels.ts';
 import { statusFamilies } from './status-families.ts';
 
 /** The outputs selected by command-line flags. */
-export interface OutputsChoice {
+export interface OutputsOptions {
   readonly node: readonly OpenNodeOutput[];
   readonly run: readonly RowFile[];
   readonly runTypes: RunOutputTypes;
-  readonly scrape: Scrape | null;
+  readonly scrape: ScrapeServer | null;
 }
 
 export interface NodeOutputsInit {
-  readonly outputs?: OutputsChoice | undefined;
+  readonly outputs?: OutputsOptions | undefined;
   readonly clock: RuntimeClock;
   readonly config: NodeConfig;
   readonly log: RuntimeLog;
@@ -45,7 +45,7 @@ export interface NodeOutputs {
   /** Call once the run is known. Idempotent. */
   begin(): void;
   /** Adds a window that this node closed. */
-  own(window: Window): void;
+  addWindow(window: Window): void;
   finish(): Promise<void>;
 }
 
@@ -63,15 +63,15 @@ export function createNodeOutputs(init: NodeOutputsInit, components: NodeOutputs
     log[level === 'info' ? 'info' : 'warn']({ part: 'outputs' }, text);
     components.note(level, text);
   };
-  return new Running(outputs, clock, config, { ...components, note });
+  return new MetricsExporter(outputs, clock, config, { ...components, note });
 }
 
 /** Lifecycle: idle, pushing, finished. */
-class Running implements NodeOutputs {
+class MetricsExporter implements NodeOutputs {
   readonly #clock: RuntimeClock;
   readonly #config: NodeConfig;
   readonly #components: NodeOutputsComponents;
-  readonly #scrape: Scrape | null;
+  readonly #scrape: ScrapeServer | null;
   readonly #node: readonly NodeOutput[];
   readonly #families = createFamilies({ declarations: () => this.#declared() });
   readonly #startWallMs: number;
@@ -80,13 +80,13 @@ class Running implements NodeOutputs {
   #isFinished = false;
   #cancelTimer: () => void = () => {};
 
-  constructor(choice: OutputsChoice, clock: RuntimeClock, config: NodeConfig, components: NodeOutputsComponents) {
+  constructor(options: OutputsOptions, clock: RuntimeClock, config: NodeConfig, components: NodeOutputsComponents) {
     this.#clock = clock;
     this.#config = config;
     this.#components = components;
     this.#startWallMs = clock.wallMs();
-    this.#scrape = choice.scrape;
-    this.#node = choice.node.map((open) => open({ clock, note: components.note }));
+    this.#scrape = options.scrape;
+    this.#node = options.node.map((open) => open({ clock, note: components.note }));
     this.#scrape?.serve(() => this.#snapshot());
   }
 
@@ -118,7 +118,7 @@ class Running implements NodeOutputs {
   }
 
   /** Names must be unique, so a run metric takes precedence over a status metric of the same name. */
-  #allFamilies(): Family[] {
+  #allFamilies(): MetricFamily[] {
     const { families } = this.#families;
     return [...families.values(), ...statusFamilies(this.#components.status()).filter(({ name }) => !families.has(name))];
   }
@@ -136,10 +136,10 @@ class Running implements NodeOutputs {
     return this.#declarations;
   }
 
-  own(window: Window): void {
+  addWindow(window: Window): void {
     if (this.#isFinished) return;
-    if (this.#isScout()) absorbHostWindow(this.#families, window);
-    else absorbWindow(this.#families, window);
+    if (this.#isScout()) addHostWindow(this.#families, window);
+    else addWindowToFamilies(this.#families, window);
   }
 
   async finish(): Promise<void> {

@@ -5,44 +5,50 @@
 
 import type { ExitName, Result } from '../base/errors.ts';
 import { isLargeSwarm, isObserver } from '../core/config.ts';
-import type { Departure, Report, SignalMode, Start } from '../core/events.ts';
+import type { Departure, NodeReportEvent, SignalMode, StartEffect } from '../core/events.ts';
 import { meetingsIn } from '../core/meetings.ts';
 import type { EndReason, Entry, Manifest, NodeId } from '../core/messages.ts';
 import { createNode, exitOfSignal, step } from '../core/node.ts';
 import type { NodeState } from '../core/state.ts';
 import { meetingFactsOf, nodeName } from '../core/view.ts';
-import { isSurvived } from '../goblin/cast.ts';
+import { canSwarmSurvive } from '../goblin/cast.ts';
 import { connectionsOf, connectionsPerWorker } from '../plan/held-connections.ts';
 import type { WindowGroup } from '../report/merge-windows.ts';
 import type { Note } from '../report/notes.ts';
 import type { Series } from '../report/stats-types.ts';
 import { createProver, ed25519Keys } from '../wire/delivery-proofs.ts';
-import { blobsFolderOf, createBlobs } from './blobs.ts';
-import { createCallerHands } from './caller-hands.ts';
+import { blobsFolderOf, createBlobStore } from './blobs.ts';
+import { createClientFaultExecutor } from './caller-hands.ts';
 import type { RunReport } from './collector.ts';
 import type { LogFields } from './components.ts';
-import { type ControlAnswer, type ControlRequest, parseControlRequest } from './control.ts';
+import { type ControlRequest, type ControlResponse, parseControlRequest } from './control.ts';
 import { fetchReportFiles } from './fetch-report.ts';
 import { createHealthMonitor } from './health.ts';
-import { inTurn } from './in-turn.ts';
+import { runShutdownSteps } from './in-turn.ts';
 import { createInbound } from './inbound.ts';
 import { type LoadedRun, loadRun } from './load-run.ts';
-import { createLoop, type EventDraft, type Loop } from './loop.ts';
+import { createNodeLoop, type EventDraft, type NodeLoop } from './loop.ts';
 import { monitorAllowances } from './network-allowances.ts';
 import { createNodeArtifacts, type NodeArtifacts, UPLOAD_MS_MAX } from './node-artifacts.ts';
 import type { NodeExit, NodeProcess, NodeProcessInit } from './node-contract.ts';
 import { NodeDelivery } from './node-delivery.ts';
-import { NodeGoblin } from './node-goblin.ts';
+import { NodeFaultScheduler } from './node-goblin.ts';
 import { noteOf } from './node-names.ts';
 import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './node-outputs.ts';
-import { answerControl, type StatusView, statusOf } from './node-status.ts';
+import { handleControlRequest, type StatusView, statusOf } from './node-status.ts';
 import { createNoteList, type NoteList } from './note-list.ts';
 import { COMPLETE_MS_MAX } from './output-files.ts';
 import { createPerformer } from './perform.ts';
-import { encodeFilePart, LEND_MS_MAX, Lender, parseFileRequest } from './run-files.ts';
+import { encodeFilePart, parseFileRequest, ReportServer, SERVE_REPORT_MS_MAX } from './run-files.ts';
 import { Statistics } from './statistics.ts';
-import { awaitedObserver, fetchingWitnesses, findSurvivingReport, reportAsker, substituteReportInput } from './surviving-report.ts';
-import { createSwarmHands } from './swarm-hands.ts';
+import {
+  awaitedObserver,
+  createReportRequester,
+  fetchingWitnesses,
+  findSurvivingReport,
+  substituteReportInput,
+} from './surviving-report.ts';
+import { createSwarmFaultExecutor } from './swarm-hands.ts';
 import { createSwarmTimeMeter } from './swarm-time-meter.ts';
 import { createWindowCloser } from './windows.ts';
 import { createWorkerPool, type WorkerPool } from './workers.ts';
@@ -69,17 +75,17 @@ const END_REASON_OF: Partial<Record<ExitName, EndReason>> = {
 };
 
 export function startNode(init: NodeProcessInit): NodeProcess {
-  return new Running(init).handle();
+  return new RunningNode(init).handle();
 }
 
 /** Owns the components, which are created during the run (workers with the plan) and shut down together. */
-class Running {
+class RunningNode {
   readonly #init: NodeProcessInit;
   readonly #state: NodeState;
-  readonly #loop: Loop;
+  readonly #loop: NodeLoop;
   readonly #statistics: Statistics;
   readonly #delivery: NodeDelivery;
-  readonly #goblin: NodeGoblin;
+  readonly #faultScheduler: NodeFaultScheduler;
   readonly #health;
   readonly #windows;
   readonly #inbound;
@@ -94,17 +100,17 @@ class Running {
   #pool: WorkerPool | null = null;
   #run: LoadedRun | null = null;
   #adopting: Promise<void> = Promise.resolve();
-  readonly #lender: Lender;
+  readonly #reportServer: ReportServer;
   #isEnding = false;
   #isSignaled = false;
-  #isWallGuarded = false;
+  #isTimeLimitArmed = false;
   #done: () => void = () => {};
 
   constructor(init: NodeProcessInit) {
     this.#init = init;
     const { clock, store, mesh, codec, config } = init;
     this.#state = createNode(config, clock.nowMs(), init.restored);
-    this.#lender = new Lender(clock);
+    this.#reportServer = new ReportServer(clock);
     this.#notes = createNoteList(() => clock.nowMs() + this.#state.clock.offsetMs);
     const perform = createPerformer({
       mesh,
@@ -118,7 +124,7 @@ class Running {
       onStorageFailed: (message) => this.#push({ type: 'storage-failed', message }),
       count: (what) => this.#count(what),
     });
-    this.#loop = createLoop({
+    this.#loop = createNodeLoop({
       clock,
       step: (event) => step(this.#state, event),
       wakeAtMs: () => this.#state.wakeAtMs,
@@ -128,7 +134,7 @@ class Running {
       onFault: (error) => this.#onFault(error),
     });
     this.#inbound = createInbound({ codec, verifyEntry: init.verifyEntry, receive: this.#loop.receive });
-    this.#blobs = createBlobs(blobsFolderOf(init.dataFolder), (peer, request) => mesh.request(peer, 'blob', request), clock.nowMs);
+    this.#blobs = createBlobStore(blobsFolderOf(init.dataFolder), (peer, request) => mesh.request(peer, 'blob', request), clock.nowMs);
     const run = (): LoadedRun | null => this.#run;
     const note = (level: Note['level'], text: string): void => this.#notes.add({ kind: 'trouble', level, text });
     const allowances = config.role === 'load' ? monitorAllowances({ warn: (text) => init.log.warn({ part: 'health' }, text) }) : null;
@@ -149,7 +155,7 @@ class Running {
         await store.putWindows(config.self, [frame]);
         this.#delivery.closed(frame);
         // Export only after spooling, because only spooled windows appear in the summary.
-        this.#outputs?.own(window);
+        this.#outputs?.addWindow(window);
         this.#artifacts?.window(frame);
       },
       emit: (event) => this.#push(event),
@@ -168,31 +174,31 @@ class Running {
     });
     this.#delivery = this.#createDelivery();
     this.#artifacts = createNodeArtifacts(init, note);
-    this.#goblin = this.#createGoblin();
+    this.#faultScheduler = this.#createFaultScheduler();
     init.runFolder.appendEntries(init.restored.entries);
     if (isObserver(config)) this.#endWithSurvivingReport().catch((error) => this.#onFault(error));
   }
 
-  #createGoblin(): NodeGoblin {
+  #createFaultScheduler(): NodeFaultScheduler {
     const { clock, scout, log, runFolder } = this.#init;
-    const hands =
+    const executor =
       scout?.hands ??
-      createSwarmHands({
+      createSwarmFaultExecutor({
         clock,
-        callers: createCallerHands({ clock, pool: () => this.#pool, scenario: () => this.#run?.scenario ?? null }),
-        isSurvived: (id) => isSurvived(this.#state, id),
-        vanish: (fault) => this.#end({ exit: 'stoppedByOperator', message: `lost on purpose, by the fault ${fault}` }),
-        standStill: (forMs) => this.#loop.standStill(forMs),
+        clientExecutor: createClientFaultExecutor({ clock, pool: () => this.#pool, scenario: () => this.#run?.scenario ?? null }),
+        isSurvivable: (id) => canSwarmSurvive(this.#state, id),
+        exitAbruptly: (fault) => this.#end({ exit: 'stoppedByOperator', message: `lost on purpose, by the fault ${fault}` }),
+        pause: (forMs) => this.#loop.pause(forMs),
       });
-    return new NodeGoblin({
+    return new NodeFaultScheduler({
       clock,
       state: this.#state,
-      hands,
+      executor,
       addresses: scout?.addresses ?? [],
-      judgeRecent: (stretch, answer) => this.#statistics.judgeRecent(stretch, answer),
+      evaluateRecent: (stretch, response) => this.#statistics.evaluateRecent(stretch, response),
       emit: (event) => this.#push(event),
       note: (note) => this.#note(note),
-      keep: (plays) => void inTurn(log, [() => runFolder.writePlays(plays)]),
+      persistInjections: (plays) => void runShutdownSteps(log, [() => runFolder.writeInjections(plays)]),
     });
   }
 
@@ -210,7 +216,7 @@ class Running {
         request: (from, protocol, bytes) => this.#onRequest(from, protocol, bytes),
       },
       putBundle: (bytes) => this.#blobs.put(bytes),
-      order: (order) => this.#push({ type: 'order', order }),
+      submitCommand: (order) => this.#push({ type: 'order', order }),
       signal: (mode, why) => this.#onSignal(mode, why),
       nodeExited: (node) => this.#push({ type: 'node-exited', node }),
       control: (request) => this.#onControl(request),
@@ -224,10 +230,10 @@ class Running {
     this.#loop.push(event);
   }
 
-  #onStart(start: Start): void {
+  #onStart(start: StartEffect): void {
     switch (start.what) {
       case 'load-plan':
-        this.#guardWall(start.manifest);
+        this.#armTimeLimit(start.manifest);
         this.#artifacts?.start(start.manifest.runId);
         if (this.#init.config.role !== 'witness') this.#windows.start();
         if (this.#init.config.role === 'scout') return this.#beginScouting();
@@ -256,7 +262,7 @@ class Running {
         this.#pool?.flush();
         return this.#windows.closeEarly();
       case 'judge':
-        return this.#statistics.judge(start);
+        return this.#statistics.evaluateRun(start);
     }
   }
 
@@ -289,7 +295,7 @@ class Running {
   /** A scout does not load the scenario, whose secrets and data must not reach a host under test. */
   #beginScouting(): void {
     this.#outputs?.begin();
-    this.#goblin.wake();
+    this.#faultScheduler.wake();
   }
 
   async #loadPlan(manifest: Manifest, from: readonly NodeId[]): Promise<void> {
@@ -317,7 +323,7 @@ class Running {
     runFolder.writePlan(loaded.value.plan);
     if (this.#init.config.role === 'load') this.#startWorkers(loaded.value);
     const { scenario, plan } = loaded.value;
-    this.#goblin.begin({ timetable: scenario.timetable, seed: scenario.seed, durationMs: plan.durationMs });
+    this.#faultScheduler.begin({ schedule: scenario.timetable, seed: scenario.seed, durationMs: plan.durationMs });
     this.#push({ type: 'plan-loaded', plan });
   }
 
@@ -376,21 +382,21 @@ class Running {
       onAbortWanted: (message) => this.#push({ type: 'abort-wanted', reason: 'aborted-by-scenario', message }),
       onNote: (level, message) => log[level]({ part: 'worker' }, message),
     });
-    this.#passMeetings();
+    this.#forwardMeetings();
   }
 
   #onEntries(entries: readonly Entry[]): void {
     this.#init.runFolder.appendEntries(entries);
     for (const entry of entries) {
       // Meeting facts count only once their author is in the roster, which may arrive later.
-      if (entry.kind === 'meeting' || entry.kind === 'roster' || entry.kind === 'lead') this.#passMeetings();
-      if (entry.kind === 'fault') this.#goblin.wake();
+      if (entry.kind === 'meeting' || entry.kind === 'roster' || entry.kind === 'lead') this.#forwardMeetings();
+      if (entry.kind === 'fault') this.#faultScheduler.wake();
       if (entry.kind === 'done' && entry.author === this.#init.config.self) this.#windows.stop();
     }
   }
 
   /** Sends each meeting's facts to the workers once. They never change. */
-  #passMeetings(): void {
+  #forwardMeetings(): void {
     if (this.#pool === null) return;
     const added = meetingFactsOf(this.#state).filter(({ meeting }) => !this.#meetingsSent.has(meeting));
     for (const { meeting } of added) this.#meetingsSent.add(meeting);
@@ -402,7 +408,7 @@ class Running {
     this.#notes.add(note);
   }
 
-  #onReport(report: Report): void {
+  #onReport(report: NodeReportEvent): void {
     const note = noteOf(report, (node) => nodeName(this.#state, node), this.#init.config.self);
     this.#note(note, report);
     if (report.event === 'down') this.#lostAtMs.set(report.node, this.#init.clock.nowMs());
@@ -414,14 +420,19 @@ class Running {
   async #adoptReport(): Promise<void> {
     const coordinator = this.#state.coordinator?.node;
     if (this.#statistics.report() !== null || coordinator === undefined) return;
-    let answer = await this.#onControl({ ask: 'report' });
-    for (let attempt = 1; !answer.ok && attempt < REPORT_ATTEMPTS_MAX; attempt++) answer = await this.#onControl({ ask: 'report' });
-    if (answer.ok) await this.#copyReport(coordinator, answer.value as RunReport);
+    let response = await this.#onControl({ ask: 'report' });
+    for (let attempt = 1; !response.ok && attempt < REPORT_ATTEMPTS_MAX; attempt++) response = await this.#onControl({ ask: 'report' });
+    if (response.ok) await this.#copyReport(coordinator, response.value as RunReport);
   }
 
   async #endWithSurvivingReport(): Promise<void> {
     const { clock, mesh } = this.#init;
-    const found = await findSurvivingReport({ state: this.#state, clock, ask: reportAsker(mesh), isCancelled: () => this.#isEnding });
+    const found = await findSurvivingReport({
+      state: this.#state,
+      clock,
+      requestReport: createReportRequester(mesh),
+      isCancelled: () => this.#isEnding,
+    });
     if (found === null) return;
     const { voter, report } = found;
     this.#adopting = this.#copyReport(voter, report);
@@ -436,7 +447,7 @@ class Running {
       clock,
       hasWindows: await this.#statistics.hasWindowsOf(report.summary),
       hasArtifactStore: artifacts !== undefined,
-      ask: async (request) => {
+      request: async (request) => {
         const part = await mesh.request(from, 'control', new TextEncoder().encode(JSON.stringify(request)));
         return part.ok ? part.value : null;
       },
@@ -452,20 +463,20 @@ class Running {
     if (request !== undefined) return new TextEncoder().encode(JSON.stringify(await this.#onControl(request)));
     const fileRequest = parseFileRequest(text);
     if (fileRequest === null || !fetchingWitnesses(this.#state).includes(from)) throw new Error('not a control request');
-    this.#lender.asked(from);
+    this.#reportServer.recordRequest(from);
     return encodeFilePart(this.#init.runFolder.path, fileRequest);
   }
 
-  #onControl(request: ControlRequest): Promise<ControlAnswer> {
-    return answerControl(request, {
+  #onControl(request: ControlRequest): Promise<ControlResponse> {
+    return handleControlRequest(request, {
       self: this.#init.config.self,
       coordinator: () => this.#state.coordinator?.node ?? null,
-      ask: (peer, ask) => this.#init.mesh.request(peer, 'control', new TextEncoder().encode(JSON.stringify(ask))),
+      forward: (peer, ask) => this.#init.mesh.request(peer, 'control', new TextEncoder().encode(JSON.stringify(ask))),
       status: () => this.#status(),
       statistics: this.#statistics,
       log: () => this.#init.log.tail(),
-      order: (order) => this.#push({ type: 'order', order }),
-      verifyOrder: this.#init.config.verifyOrder,
+      submitCommand: (order) => this.#push({ type: 'order', order }),
+      verifyCommand: this.#init.config.verifyCommand,
     });
   }
 
@@ -489,9 +500,9 @@ class Running {
     });
   }
 
-  #guardWall({ wallMsMax }: Manifest): void {
-    if (this.#isWallGuarded) return;
-    this.#isWallGuarded = true;
+  #armTimeLimit({ wallMsMax }: Manifest): void {
+    if (this.#isTimeLimitArmed) return;
+    this.#isTimeLimitArmed = true;
     const { clock, config } = this.#init;
     const end = (): void => this.#end({ exit: 'budgetReached', message: 'the time limit of the run has passed' });
     clock.after(wallMsMax + WALL_SLACK_MS, () => {
@@ -540,7 +551,10 @@ class Running {
     const isLending = observer !== null || (isSealed && witnesses.length > 0 && this.#state.coordinator?.node === config.self);
     const areFilesMoving = isLending || witnesses.includes(config.self);
     const reportMsMax = this.#statistics.isStarted() ? REPORT_MS_MAX : 0;
-    clock.after(LEAVE_MS_MAX + reportMsMax + sendMsMax + observerWaitMs + (areFilesMoving ? LEND_MS_MAX + COMPLETE_MS_MAX : 0), this.#done);
+    clock.after(
+      LEAVE_MS_MAX + reportMsMax + sendMsMax + observerWaitMs + (areFilesMoving ? SERVE_REPORT_MS_MAX + COMPLETE_MS_MAX : 0),
+      this.#done,
+    );
     const reported = [
       () => this.#adopting,
       () => this.#reportAlone(exit),
@@ -552,10 +566,12 @@ class Running {
     const uploaded = [
       () => this.#artifacts?.finish(),
       () => this.#surveyArtifacts(),
-      () => (observer === null ? undefined : this.#lender.untilAsked(observer, observerWaitMs, () => this.#isSignaled)),
-      () => (isLending ? this.#lender.untilNobodyAsks(witnesses, () => mesh.peers()) : undefined),
+      () => (observer === null ? undefined : this.#reportServer.waitForRequest(observer, observerWaitMs, () => this.#isSignaled)),
+      () => (isLending ? this.#reportServer.waitUntilIdle(witnesses, () => mesh.peers()) : undefined),
     ];
-    void inTurn(log, [() => this.#goblin.close(), ...reported, ...uploaded, () => mesh.stop(), () => store.close()]).then(this.#done);
+    void runShutdownSteps(log, [() => this.#faultScheduler.close(), ...reported, ...uploaded, () => mesh.stop(), () => store.close()]).then(
+      this.#done,
+    );
   }
 
   /** Only the coordinator and witnesses survey the artifacts. Other load nodes exit once their own artifacts are uploaded. */
@@ -575,10 +591,10 @@ class Running {
     const { endReason, phase } = this.#state.chain;
     if (phase === 'sealed') {
       const input = this.#isSignaled ? null : substituteReportInput(this.#state);
-      if (input !== null && this.#statistics.isStarted()) await this.#statistics.judgeAlone(input, async () => []);
+      if (input !== null && this.#statistics.isStarted()) await this.#statistics.evaluateRunAlone(input, async () => []);
       return;
     }
     const reason = endReason === null || endReason === 'completed' ? (END_REASON_OF[exit.exit] ?? 'coordinator-lost') : endReason;
-    await this.#statistics.judgeAlone({ reason, message: exit.message }, () => this.#spooledWindows());
+    await this.#statistics.evaluateRunAlone({ reason, message: exit.message }, () => this.#spooledWindows());
   }
 }

@@ -4,16 +4,16 @@
 
 import { decode } from '@ipld/dag-cbor';
 import type { Result } from '../base/errors.ts';
-import type { NodeId, NodeRole, Phase, SignedOrder } from '../core/messages.ts';
-import { type NodeState, ordersOf } from '../core/state.ts';
+import type { NodeId, NodeRole, Phase, SignedCommand } from '../core/messages.ts';
+import { type NodeState, operatorCommandsOf } from '../core/state.ts';
 import { coordinatorSilentMs, isActing, nodeName, nodesOf } from '../core/view.ts';
-import { playsOf } from '../goblin/plays.ts';
-import type { Play } from '../goblin/types.ts';
-import type { ScaleOrder } from '../plan/plan-types.ts';
-import type { PlaceLatency } from '../report/places.ts';
-import type { BoardView, ThresholdResult } from '../report/summary-types.ts';
-import type { LiveFacts, NodeHealth, RunReport, TimelineAnswer } from './collector.ts';
-import type { ControlAnswer, ControlRequest } from './control.ts';
+import { injectionsOf } from '../goblin/plays.ts';
+import type { Injection } from '../goblin/types.ts';
+import type { ScaleCommand } from '../plan/plan-types.ts';
+import type { LocationLatency } from '../report/places.ts';
+import type { DashboardView, ThresholdResult } from '../report/summary-types.ts';
+import type { LiveFacts, NodeHealth, RunReport, TimelineResponse } from './collector.ts';
+import type { ControlRequest, ControlResponse } from './control.ts';
 import type { EventNote } from './node-names.ts';
 
 export interface StatusNode {
@@ -49,9 +49,9 @@ export interface StatusView {
   readonly nodes: readonly StatusNode[];
   readonly shards: number;
   readonly shardsOwned: number;
-  readonly board: BoardView;
+  readonly board: DashboardView;
   readonly thresholds: readonly ThresholdResult[];
-  readonly latencyByPlace: readonly PlaceLatency[];
+  readonly latencyByPlace: readonly LocationLatency[];
   /** By shard ID: the index of its owner in `nodes` (-1 for none), its epoch, and the index of its group (-1 for meetings). */
   readonly shardMap: {
     readonly owners: readonly number[];
@@ -61,9 +61,9 @@ export interface StatusView {
     readonly moved: readonly { readonly shard: number; readonly from: number; readonly agoMs: number }[];
   };
   /** The scale commands so far. */
-  readonly scales: readonly ScaleOrder[];
+  readonly scales: readonly ScaleCommand[];
   /** Fault injections so far, and the scenario's upcoming ones. Omitted if there are none. */
-  readonly plays?: readonly Play[];
+  readonly plays?: readonly Injection[];
   readonly notes: readonly EventNote[];
   readonly workerPids: readonly number[];
   /** Counters of bytes, messages, rejections and drops, by name. */
@@ -83,7 +83,7 @@ export interface StatusInit {
   readonly swarmId: string;
   readonly state: NodeState;
   readonly nowMs: number;
-  readonly board: BoardView;
+  readonly board: DashboardView;
   readonly live: LiveFacts;
   readonly notes: readonly EventNote[];
   readonly workerPids: readonly number[];
@@ -95,7 +95,7 @@ export interface StatusInit {
 const NOTES_SHOWN = 50;
 
 /** Adds a warning if there is no coordinator. The node then shows its last known metrics, although the load may have stopped. */
-export function withSilenceWarning(board: BoardView, silentMs: number): BoardView {
+export function withSilenceWarning(board: DashboardView, silentMs: number): DashboardView {
   if (silentMs === 0) return board;
   const text = 'no coordinator with a majority is reachable; these metrics may be out of date';
   return { ...board, troubles: [{ level: 'error', text }, ...board.troubles] };
@@ -104,7 +104,7 @@ export function withSilenceWarning(board: BoardView, silentMs: number): BoardVie
 export function statusOf({ swarmId, state, nowMs, board, live, notes, workerPids, counters, waitingFor }: StatusInit): StatusView {
   const { chain, coordinator, assignment } = state;
   const swarmMs = nowMs + state.clock.offsetMs;
-  const plays = playsOf(state);
+  const plays = injectionsOf(state);
   const silentMs = coordinatorSilentMs(state, nowMs);
   return {
     statusVersion: 1,
@@ -138,7 +138,7 @@ export function statusOf({ swarmId, state, nowMs, board, live, notes, workerPids
     thresholds: live.thresholds,
     latencyByPlace: live.latencyByPlace,
     shardMap: shardMapOf(state, nowMs),
-    scales: ordersOf(state, chain.manifest?.runId ?? '').scales,
+    scales: operatorCommandsOf(state, chain.manifest?.runId ?? '').scales,
     ...(plays.length === 0 ? {} : { plays }),
     notes: notes.slice(-NOTES_SHOWN),
     workerPids,
@@ -157,90 +157,91 @@ function shardMapOf(state: NodeState, nowMs: number): StatusView['shardMap'] {
     owners: owners.map((owner) => (owner === null ? -1 : (indexes.get(owner) ?? -1))),
     epochs: [...epochs],
     groups: (state.plan?.shards ?? []).map(({ groupIndex }) => groupIndex),
-    moved: [...state.told.moved]
+    moved: [...state.reported.moved]
       .map(([shard, { from, atMs }]) => ({ shard, from: indexes.get(from) ?? -1, agoMs: Math.round(nowMs - atMs) }))
       .filter(({ agoMs }) => agoMs < MOVED_SHOWN_MS),
   };
 }
 
-export interface ControlParts {
+export interface ControlContext {
   readonly self: NodeId;
   readonly coordinator: () => NodeId | null;
   /** Forwards a request to another node. */
-  readonly ask: (peer: NodeId, request: ControlRequest) => Promise<Result<Uint8Array>>;
+  readonly forward: (peer: NodeId, request: ControlRequest) => Promise<Result<Uint8Array>>;
   readonly status: () => StatusView;
   readonly statistics: {
     report(): RunReport | null;
-    timeline(fromMs?: number): Promise<TimelineAnswer | null>;
+    timeline(fromMs?: number): Promise<TimelineResponse | null>;
     refreshViews(): Promise<void>;
   };
   /** Returns the most recent lines of this node's log, oldest first. */
   readonly log: () => readonly string[];
-  readonly verifyOrder: (order: SignedOrder) => boolean;
-  readonly order: (order: SignedOrder) => void;
+  readonly verifyCommand: (order: SignedCommand) => boolean;
+  readonly submitCommand: (order: SignedCommand) => void;
 }
 
-const refuse = (code: string, message: string): ControlAnswer => ({ ok: false, code, message });
+const errorResponse = (code: string, message: string): ControlResponse => ({ ok: false, code, message });
 
 /** Returns the coordinator's response, or the local one if the coordinator is unreachable. */
 async function fromCoordinator(
   request: ControlRequest,
-  parts: ControlParts,
-  own: () => ControlAnswer | Promise<ControlAnswer>,
-): Promise<ControlAnswer> {
-  const coordinator = parts.coordinator();
+  context: ControlContext,
+  own: () => ControlResponse | Promise<ControlResponse>,
+): Promise<ControlResponse> {
+  const coordinator = context.coordinator();
   // `direct` prevents a forwarding loop between two nodes that disagree on the coordinator.
-  if (coordinator === null || coordinator === parts.self || request.direct === true) return own();
-  const answer = await parts.ask(coordinator, { ...request, direct: true });
-  if (!answer.ok) return own();
-  return JSON.parse(new TextDecoder().decode(answer.value)) as ControlAnswer;
+  if (coordinator === null || coordinator === context.self || request.direct === true) return own();
+  const response = await context.forward(coordinator, { ...request, direct: true });
+  if (!response.ok) return own();
+  return JSON.parse(new TextDecoder().decode(response.value)) as ControlResponse;
 }
 
 /** Fetches a node's log directly, or through the coordinator if the node is unreachable from here. */
-async function logOf(request: ControlRequest, parts: ControlParts): Promise<ControlAnswer> {
-  const { self, ask, coordinator } = parts;
+async function logOf(request: ControlRequest, context: ControlContext): Promise<ControlResponse> {
+  const { self, forward, coordinator } = context;
   const node = request.node ?? self;
-  if (node === self) return { ok: true, value: { node, lines: parts.log() } satisfies LogTail };
-  const ways = request.direct === true ? [node] : [node, coordinator() ?? node];
-  for (const peer of new Set(ways)) {
-    const answer = await ask(peer, { ...request, direct: true });
-    if (answer.ok) return JSON.parse(new TextDecoder().decode(answer.value)) as ControlAnswer;
+  if (node === self) return { ok: true, value: { node, lines: context.log() } satisfies LogTail };
+  const routes = request.direct === true ? [node] : [node, coordinator() ?? node];
+  for (const peer of new Set(routes)) {
+    const response = await forward(peer, { ...request, direct: true });
+    if (response.ok) return JSON.parse(new TextDecoder().decode(response.value)) as ControlResponse;
   }
-  return refuse('QUILT_NODE_AWAY', `${node} does not respond; its log is on its machine, in node.log in its data folder`);
+  return errorResponse('QUILT_NODE_AWAY', `${node} does not respond; its log is on its machine, in node.log in its data folder`);
 }
 
-function takeOrder(text: string | undefined, parts: ControlParts): ControlAnswer {
-  let order: SignedOrder;
+function submitCommand(text: string | undefined, context: ControlContext): ControlResponse {
+  let order: SignedCommand;
   try {
-    order = decode<SignedOrder>(Buffer.from(text ?? '', 'base64'));
+    order = decode<SignedCommand>(Buffer.from(text ?? '', 'base64'));
   } catch {
-    return refuse('QUILT_ORDER_BAD', 'the command cannot be decoded');
+    return errorResponse('QUILT_ORDER_BAD', 'the command cannot be decoded');
   }
-  if (!parts.verifyOrder(order)) return refuse('QUILT_ORDER_UNSIGNED', "the command is not signed with the key of this swarm's operator");
-  parts.order(order);
+  if (!context.verifyCommand(order))
+    return errorResponse('QUILT_ORDER_UNSIGNED', "the command is not signed with the key of this swarm's operator");
+  context.submitCommand(order);
   return { ok: true, value: null };
 }
 
-export async function answerControl(request: ControlRequest, parts: ControlParts): Promise<ControlAnswer> {
+export async function handleControlRequest(request: ControlRequest, context: ControlContext): Promise<ControlResponse> {
   switch (request.ask) {
     case 'status':
-      return fromCoordinator(request, parts, async () => {
-        await parts.statistics.refreshViews();
-        return { ok: true, value: parts.status() };
+      return fromCoordinator(request, context, async () => {
+        await context.statistics.refreshViews();
+        return { ok: true, value: context.status() };
       });
     case 'report':
-      return fromCoordinator(request, parts, () => {
-        const report = parts.statistics.report();
-        return report === null ? refuse('QUILT_NO_REPORT', 'there is no report yet') : { ok: true, value: report };
+      return fromCoordinator(request, context, () => {
+        const report = context.statistics.report();
+        return report === null ? errorResponse('QUILT_NO_REPORT', 'there is no report yet') : { ok: true, value: report };
       });
     case 'timeline':
-      return fromCoordinator(request, parts, async () => {
-        const timeline = await parts.statistics.timeline(request.fromMs);
-        return timeline === null ? refuse('QUILT_NO_TIMELINE', 'nothing has been measured yet') : { ok: true, value: timeline };
+      return fromCoordinator(request, context, async () => {
+        const timeline = await context.statistics.timeline(request.fromMs);
+        return timeline === null ? errorResponse('QUILT_NO_TIMELINE', 'nothing has been measured yet') : { ok: true, value: timeline };
       });
     case 'log':
-      return logOf(request, parts);
+      return logOf(request, context);
     case 'order':
-      return takeOrder(request.order, parts);
+      return submitCommand(request.order, context);
   }
 }

@@ -31,7 +31,7 @@ export class OutputFiles {
   readonly #seen = new Map<NodeId, NumberSet>();
   #declarations: ReadonlyMap<string, MetricDeclaration> | null = null;
   /** Wall clock minus swarm time. Sampled once, so that a clock step does not change the spacing of rows. */
-  #wallLessSwarmMs: number | null = null;
+  #wallMinusSwarmMs: number | null = null;
   #isFinished = false;
 
   constructor(init: OutputFilesInit) {
@@ -51,12 +51,12 @@ export class OutputFiles {
     const { clock, state } = this.#init;
     const run = this.#init.run();
     if (run !== null) this.#declarations ??= declarationsOf(run);
-    this.#wallLessSwarmMs ??= clock.wallMs() - (clock.nowMs() + state.clock.offsetMs);
+    this.#wallMinusSwarmMs ??= clock.wallMs() - (clock.nowMs() + state.clock.offsetMs);
     const merged = {
       source: sourceOf(state, node, state.facts.hellos.get(node)?.body.capabilities.labels ?? {}),
       run: run?.manifest.runId ?? '',
       window,
-      startWallMs: window.startMs + this.#wallLessSwarmMs,
+      startWallMs: window.startMs + this.#wallMinusSwarmMs,
       declarations: this.#declarations ?? new Map(),
     };
     for (const { output } of this.#files) output(merged);

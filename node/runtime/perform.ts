@@ -3,20 +3,20 @@
 // which ends the node. Publishing and sending are not awaited, because the mesh preserves order per peer and
 // anti-entropy repairs losses.
 
-import type { Effects, Report, Start, Stop } from '../core/events.ts';
+import type { Effects, NodeReportEvent, StartEffect, StopEffect } from '../core/events.ts';
 import type { Entry, Gossip, Message, NodeId } from '../core/messages.ts';
 import type { MessageCodec } from '../wire/message-codec.ts';
 import type { RuntimeMesh, RuntimeStore } from './components.ts';
 
 export interface PerformInit {
   readonly mesh: Pick<RuntimeMesh, 'publish' | 'send' | 'learn' | 'dial'>;
-  readonly store: Pick<RuntimeStore, 'appendOwn' | 'keep'>;
+  readonly store: Pick<RuntimeStore, 'appendOwn' | 'appendReplicated'>;
   readonly codec: MessageCodec;
   /** Receives local and remote entries that joined the log, after they were passed to the store. */
   readonly onEntries: (entries: readonly Entry[]) => void;
-  readonly onStart: (start: Start) => void;
-  readonly onStop: (stop: Stop) => void;
-  readonly onReport: (report: Report) => void;
+  readonly onStart: (start: StartEffect) => void;
+  readonly onStop: (stop: StopEffect) => void;
+  readonly onReport: (report: NodeReportEvent) => void;
   readonly onExit: (exit: NonNullable<Effects['exit']>) => void;
   readonly onStorageFailed: (message: string) => void;
   /** Increments the named counter of a failure that is repaired elsewhere. */
@@ -69,7 +69,7 @@ export function createPerformer(init: PerformInit): (effects: Effects) => Promis
       return false;
     }
     // The order of these on disk does not matter, and a failure surfaces at the next local entry.
-    if (effects.keep.length > 0) store.keep(effects.keep).catch(() => init.count('keep-failed'));
+    if (effects.keep.length > 0) store.appendReplicated(effects.keep).catch(() => init.count('keep-failed'));
     return true;
   };
 

@@ -3,10 +3,10 @@
 // counted, and only until the swarm detected the loss.
 
 import type { NodeState } from '../core/state.ts';
-import { forEachLife } from '../plan/lives.ts';
-import type { Plan, ScaleOrder } from '../plan/plan-types.ts';
+import { forEachSession } from '../plan/lives.ts';
+import type { Plan, ScaleCommand } from '../plan/plan-types.ts';
 import type { ValidGroup, ValidScenario } from '../plan/scenario-types.ts';
-import type { Loss } from '../report/impact/reasons.ts';
+import type { PlannedNodeLoss } from '../report/impact/reasons.ts';
 
 /** The node's last windows are lost with it, including their counts of started sessions. */
 const UNREPORTED_MS = 2000;
@@ -14,11 +14,11 @@ const UNREPORTED_MS = 2000;
 export interface PlannedLosses {
   readonly scenario: ValidScenario;
   readonly plan: Plan;
-  readonly scales: readonly ScaleOrder[];
+  readonly scales: readonly ScaleCommand[];
   /** The nodes that claimed each shard, by `shard.epoch`. */
   readonly claims: NodeState['facts']['claims'];
   /** In milliseconds since T0, each from the fault until the node was declared down. */
-  readonly losses: readonly Pick<Loss, 'node' | 'fromMs' | 'toMs'>[];
+  readonly losses: readonly Pick<PlannedNodeLoss, 'node' | 'fromMs' | 'toMs'>[];
 }
 
 export function sessionsLostOnPurpose({ scenario, plan, scales, claims, losses }: PlannedLosses, group: ValidGroup): number {
@@ -27,7 +27,7 @@ export function sessionsLostOnPurpose({ scenario, plan, scales, claims, losses }
     const shard = plan.shards[Number.parseInt(key, 10)];
     const loss = losses.find(({ node }) => owners.has(node));
     if (loss === undefined || shard?.kind !== 'endpoints' || shard.groupIndex !== group.index) continue;
-    forEachLife(scenario, group, scales, shard, (_slot, _life, startMs) => {
+    forEachSession(scenario, group, scales, shard, (_slot, _session, startMs) => {
       if (startMs >= loss.fromMs - UNREPORTED_MS && startMs <= loss.toMs) count += 1;
     });
   }

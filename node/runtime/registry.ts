@@ -45,21 +45,21 @@ export async function endpointTypeNames(): Promise<readonly string[]> {
 /** Builds the registry from these modules. Throws one error that lists all problems. */
 export function endpointTypesOf(modules: readonly ScannedModule[]): EndpointRegistry {
   const types = new Map<string, EndpointType<unknown>>();
-  const homes = new Map<string, string>();
-  const faults: string[] = [];
+  const fileOfType = new Map<string, string>();
+  const problems: string[] = [];
   for (const { file, module } of modules) {
     const type = (module as { endpointType?: unknown }).endpointType;
-    const complaints = complaintsAbout(type);
-    faults.push(...complaints.map((complaint) => `node/endpoints/${file}: ${complaint}`));
-    if (complaints.length > 0) continue;
+    const errors = validateEndpointType(type);
+    problems.push(...errors.map((error) => `node/endpoints/${file}: ${error}`));
+    if (errors.length > 0) continue;
     const valid = type as EndpointType<unknown>;
-    const other = homes.get(valid.type);
-    if (other !== undefined) faults.push(`node/endpoints/${file}: endpoint type '${valid.type}' is already in ${other}`);
+    const other = fileOfType.get(valid.type);
+    if (other !== undefined) problems.push(`node/endpoints/${file}: endpoint type '${valid.type}' is already in ${other}`);
     types.set(valid.type, valid);
-    homes.set(valid.type, file);
+    fileOfType.set(valid.type, file);
   }
-  faults.push(...metricConflicts(types));
-  if (faults.length > 0) throw new Error(`endpoint registry:\n${faults.join('\n')}`);
+  problems.push(...metricConflicts(types));
+  if (problems.length > 0) throw new Error(`endpoint registry:\n${problems.join('\n')}`);
   return new Map([...types].sort(([one], [other]) => (one < other ? -1 : 1)));
 }
 
@@ -72,16 +72,16 @@ const REQUIRED = {
   prepare: 'function',
 } as const;
 
-function complaintsAbout(type: unknown): string[] {
+function validateEndpointType(type: unknown): string[] {
   if (typeof type !== 'object' || type === null) return ['must export `endpointType`'];
   const members = type as Record<string, unknown>;
-  const complaints = Object.entries(REQUIRED)
+  const errors = Object.entries(REQUIRED)
     .filter(([name, kind]) => typeof members[name] !== kind || members[name] === null)
     .map(([name, kind]) => `endpointType.${name} must be a ${kind}`);
-  if (!Array.isArray(members.metrics)) complaints.push('endpointType.metrics must be a list');
+  if (!Array.isArray(members.metrics)) errors.push('endpointType.metrics must be a list');
   if (typeof members.type === 'string' && !/^[a-z][a-z0-9-]*$/.test(members.type))
-    complaints.push(`'${members.type}' is not a valid type name`);
-  return complaints;
+    errors.push(`'${members.type}' is not a valid type name`);
+  return errors;
 }
 
 /** Checks that each metric name has the same kind and unit across all types and the built-in metrics. */

@@ -51,7 +51,7 @@ export function offenseNote({ kind, node }: Offense, state: NodeState): Note {
   return { kind: 'trouble', level: 'error', text };
 }
 
-export interface ReplicaInit extends ReplicaConfig {
+export interface ReplicaRunnerInit extends ReplicaConfig {
   /** The node's data folder. */
   readonly folder: string;
   readonly clock: Pick<RuntimeClock, 'nowMs' | 'after'>;
@@ -63,8 +63,8 @@ export interface ReplicaInit extends ReplicaConfig {
   readonly post: (message: FromReplica) => void;
 }
 
-export class Replica {
-  readonly #init: ReplicaInit;
+export class ReplicaRunner {
+  readonly #init: ReplicaRunnerInit;
   readonly #path: string;
   readonly #state: ReplicaState;
   readonly #tracker = createStatusTracker();
@@ -77,7 +77,7 @@ export class Replica {
   #timerAtMs = Number.POSITIVE_INFINITY;
   #cancelTimer: () => void = () => {};
 
-  constructor(init: ReplicaInit) {
+  constructor(init: ReplicaRunnerInit) {
     this.#init = init;
     this.#path = join(init.folder, BATCH_LOG_FILE);
     this.#state = createReplica(init, init.clock.nowMs());

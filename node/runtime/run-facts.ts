@@ -1,38 +1,38 @@
 // Collects the run metadata that the summary and the live dashboard need in addition to statistics, from the node's
 // log, the plan and the scenario. Evaluation and rendering are in report/.
 
-import { secretsAmong } from '../base/secrets.ts';
+import { secretValuesOf } from '../base/secrets.ts';
 import { canRun } from '../core/assign.ts';
 import type { MissingWindows } from '../core/events.ts';
 import { hasLeft } from '../core/leader.ts';
 import { meetingsIn } from '../core/meetings.ts';
 import type { EndReason, NodeId, Phase } from '../core/messages.ts';
-import { type NodeState, ordersOf, swarmNow } from '../core/state.ts';
+import { type NodeState, operatorCommandsOf, swarmNow } from '../core/state.ts';
 import { nodeName } from '../core/view.ts';
-import { brokenNow } from '../goblin/play-notes.ts';
-import { playsOf } from '../goblin/plays.ts';
-import { forEachLife, WHOLE } from '../plan/lives.ts';
-import type { Plan, ScaleOrder } from '../plan/plan-types.ts';
-import { curve, plannedActive } from '../plan/planned.ts';
+import { formatActiveFaults } from '../goblin/play-notes.ts';
+import { injectionsOf } from '../goblin/plays.ts';
+import { forEachSession, WHOLE_GROUP } from '../plan/lives.ts';
+import type { Plan, ScaleCommand } from '../plan/plan-types.ts';
+import { plannedActive, plannedCurve } from '../plan/planned.ts';
 import type { ValidGroup } from '../plan/scenario-types.ts';
 import type { Aggregate } from '../report/aggregate.ts';
-import { select } from '../report/aggregate-read.ts';
-import type { BoardFacts } from '../report/board-view.ts';
+import { selectMetric } from '../report/aggregate-read.ts';
+import type { DashboardFacts } from '../report/board-view.ts';
 import { METRIC } from '../report/builtin-metrics.ts';
 import { valueAtPercentile } from '../report/histogram.ts';
-import { lossesOf } from '../report/impact/reasons.ts';
+import { plannedLossesOf } from '../report/impact/reasons.ts';
 import { WIND_DOWN_MS } from '../report/spending.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../report/summary-facts.ts';
 import type { FileSummary, ThresholdResult } from '../report/summary-types.ts';
 import { targetAddresses } from '../report/target-addresses.ts';
-import { TIMELINE_BOUNDS } from '../report/timeline.ts';
+import { TIMELINE_LIMITS } from '../report/timeline.ts';
 import type { PlannedAt } from '../report/timeline-report.ts';
 import type { LoadedRun } from './load-run.ts';
 import type { EventNote } from './node-names.ts';
 import { sessionsLostOnPurpose } from './planned-losses.ts';
 
 /** Returns the number of samples of the planned curve: one per second, up to the number of points that a timeline keeps. */
-const curveSamples = ({ durationMs }: Plan): number => 1 + Math.min(TIMELINE_BOUNDS.pointsMax, Math.max(1, Math.ceil(durationMs / 1000)));
+const curveSamples = ({ durationMs }: Plan): number => 1 + Math.min(TIMELINE_LIMITS.pointsMax, Math.max(1, Math.ceil(durationMs / 1000)));
 
 export interface RunFactsInit {
   readonly state: NodeState;
@@ -55,7 +55,7 @@ function phaseAtMs(state: NodeState, phase: string): number | null {
   return entry?.kind === 'phase' ? entry.body.atSwarmMs : null;
 }
 
-const scalesOf = (state: NodeState): ScaleOrder[] => ordersOf(state, state.chain.manifest?.runId ?? '').scales;
+const scalesOf = (state: NodeState): ScaleCommand[] => operatorCommandsOf(state, state.chain.manifest?.runId ?? '').scales;
 
 /** Returns the shards that appear in windows. Shards that never ran are not among them. */
 function shardsSeen(aggregate: Aggregate): ReadonlySet<number> {
@@ -69,12 +69,12 @@ function groupFacts(
   { scenario, plan }: LoadedRun,
   group: ValidGroup,
   seen: ReadonlySet<number>,
-  scales: readonly ScaleOrder[],
+  scales: readonly ScaleCommand[],
   endMs: number,
 ): GroupFacts {
   const changes: { atMs: number; by: number }[] = [];
   let livesDue = 0;
-  forEachLife(scenario, group, scales, WHOLE, (_slot, _life, startMs, stopMs) => {
+  forEachSession(scenario, group, scales, WHOLE_GROUP, (_slot, _session, startMs, stopMs) => {
     if (startMs >= endMs) return;
     livesDue += 1;
     changes.push({ atMs: startMs, by: 1 }, { atMs: stopMs, by: -1 });
@@ -89,7 +89,7 @@ function groupFacts(
   let livesUnseen = 0;
   for (const shard of plan.shards) {
     if (shard.kind !== 'endpoints' || shard.groupIndex !== group.index || seen.has(shard.id)) continue;
-    forEachLife(scenario, group, scales, shard, (_slot, _life, startMs) => {
+    forEachSession(scenario, group, scales, shard, (_slot, _session, startMs) => {
       if (startMs < endMs) livesUnseen += 1;
     });
   }
@@ -129,7 +129,7 @@ function contractBreaks(aggregate: Aggregate): number {
 
 /** Returns the start skew between nodes, as the p99 of all nodes' start lateness against swarm time. */
 function startSkewMs(aggregate: Aggregate): number | null {
-  const found = select(aggregate, METRIC.startLateness, {});
+  const found = selectMetric(aggregate, METRIC.startLateness, {});
   return found?.kind === 'trend' && found.histogram.count > 0 ? valueAtPercentile(found.histogram, 99) : null;
 }
 
@@ -148,7 +148,7 @@ export function unplaceableCause({ chain }: NodeState, plan: Plan): SummaryFacts
   return plan.shards.every((shard) => nodes.some(({ capabilities }) => canRun(shard, capabilities))) ? 'capacity' : 'constraints';
 }
 
-const targetsShown = ({ manifest, bundle }: LoadedRun): string[] => targetAddresses(manifest.targets, secretsAmong(bundle.variables));
+const targetsShown = ({ manifest, bundle }: LoadedRun): string[] => targetAddresses(manifest.targets, secretValuesOf(bundle.variables));
 
 /** Without a coordinator nobody decides to drain, and the load ends with the last leases. */
 export function loadEndMs(state: NodeState): number {
@@ -161,14 +161,14 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
   const { scenario, plan, manifest } = run;
   const { t0SwarmMs } = state.chain;
   const endSwarmMs = t0SwarmMs === null ? null : Math.max(t0SwarmMs, loadEndMs(state));
-  const isWhole = init.end === 'completed' || t0SwarmMs === null || endSwarmMs === null;
-  const endMs = isWhole ? Number.POSITIVE_INFINITY : endSwarmMs - t0SwarmMs;
+  const isComplete = init.end === 'completed' || t0SwarmMs === null || endSwarmMs === null;
+  const endMs = isComplete ? Number.POSITIVE_INFINITY : endSwarmMs - t0SwarmMs;
   const scales = scalesOf(state);
   const seen = shardsSeen(aggregate);
-  const plays = playsOf(state, true);
+  const plays = injectionsOf(state, true);
   const nodes = nodeFacts(state, init.lostAtMs);
   const { claims } = state.facts;
-  const losses = lossesOf({ plays }).map(({ node, fromMs, toMs }) => {
+  const losses = plannedLossesOf({ plays }).map(({ node, fromMs, toMs }) => {
     const downMs = nodes.find((each) => each.node === node)?.lostAtSwarmMs ?? toMs;
     return { node, fromMs: fromMs - (t0SwarmMs ?? 0), toMs: Math.min(toMs, downMs) - (t0SwarmMs ?? 0) };
   });
@@ -196,7 +196,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
     })),
     meetingsPlanned: plan.meetingCount,
     meetingsProvisioned: meetingsIn(state).facts.size,
-    plannedCurve: curve(scenario, plan.durationMs, curveSamples(plan), scales),
+    plannedCurve: plannedCurve(scenario, plan.durationMs, curveSamples(plan), scales),
     types: run.types,
     thresholds: scenario.thresholds,
     nodes,
@@ -213,7 +213,7 @@ export function summaryFacts(init: RunFactsInit): SummaryFacts {
   };
 }
 
-function scaleNote(scales: readonly ScaleOrder[]): string | null {
+function scaleNote(scales: readonly ScaleCommand[]): string | null {
   const last = scales.at(-1);
   return last === undefined ? null : `${last.group === '*' ? 'load' : last.group} scaled to ${Math.round(last.factor * 100)} %`;
 }
@@ -223,13 +223,13 @@ const WINDOW_AGE_MS = 500;
 /** How far the newest windows of other nodes may lag. */
 const WINDOWS_APART_MS = 2000;
 
-export function boardFacts(
+export function dashboardFacts(
   state: NodeState,
   run: LoadedRun | null,
   aggregate: Aggregate,
   thresholds: readonly ThresholdResult[],
   nowMs: number,
-): BoardFacts {
+): DashboardFacts {
   const { chain, facts, coordinator, config } = state;
   const scales = scalesOf(state);
   const swarmMs = nowMs + state.clock.offsetMs;
@@ -239,7 +239,11 @@ export function boardFacts(
   const members = [...chain.roster.values()].filter(({ role }) => role === 'load');
   const hellos = [...facts.hellos.values()].filter(({ author, body }) => body.role === 'load' && !facts.byes.has(author));
   const live = members.filter(({ node }) => !chain.down.has(node) && !facts.byes.has(node));
-  const notes = [chain.phase === 'claiming' ? state.hold : null, brokenNow(playsOf(state), swarmMs), scaleNote(scales)];
+  const notes = [
+    chain.phase === 'claiming' ? state.startBlocker : null,
+    formatActiveFaults(injectionsOf(state), swarmMs),
+    scaleNote(scales),
+  ];
   const isOver = chain.phase === 'draining' || chain.phase === 'sealed';
   return {
     scenario: run?.scenario.name ?? chain.manifest?.scenarioName ?? '',
@@ -262,7 +266,7 @@ export function boardFacts(
         group: name,
         type,
         planned,
-        plannedLately: Math.min(planned, plannedAt(shownMs - WINDOWS_APART_MS)),
+        plannedRecentMin: Math.min(planned, plannedAt(shownMs - WINDOWS_APART_MS)),
         peak: peakOf(run!, name),
       };
     }),

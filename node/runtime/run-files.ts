@@ -11,8 +11,8 @@ import type { RuntimeClock } from './components.ts';
 import { RUN_FILES } from './run-folder.ts';
 import { wait } from './runtime-clock.ts';
 
-const { facts, lentAnalysis, timeline, heat, windows, checkpoint } = RUN_FILES;
-const LENT_FILES: ReadonlySet<unknown> = new Set([facts, lentAnalysis, timeline, heat, windows, checkpoint]);
+const { facts, servedAnalysis, timeline, heat, windows, checkpoint } = RUN_FILES;
+const SERVED_FILES: ReadonlySet<unknown> = new Set([facts, servedAnalysis, timeline, heat, windows, checkpoint]);
 
 /** Before compression. A compressed part then usually fits the first flow-control window of a stream. */
 export const PART_BYTES = 512 * 1024;
@@ -35,7 +35,7 @@ export interface FilePart {
 export function parseFileRequest(text: string): FileRequest | null {
   try {
     const request = JSON.parse(text) as FileRequest;
-    return LENT_FILES.has(request.file) && Number.isSafeInteger(request.offset) && request.offset >= 0 ? request : null;
+    return SERVED_FILES.has(request.file) && Number.isSafeInteger(request.offset) && request.offset >= 0 ? request : null;
   } catch {
     return null;
   }
@@ -78,39 +78,39 @@ export async function decodeFilePart(encoded: Uint8Array): Promise<FilePart | nu
 const SILENCE_MS_MAX = 20_000;
 /** A witness whose connection broke may dial again. */
 const RECONNECT_MS = 2000;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** Limited because an instance that is no longer needed still costs money. */
-export const LEND_MS_MAX = 60_000;
+export const SERVE_REPORT_MS_MAX = 60_000;
 
 /** Decides how long a coordinator stays up for the witnesses. */
-export class Lender {
+export class ReportServer {
   readonly #clock: RuntimeClock;
-  readonly #askedMs = new Map<NodeId, number>();
+  readonly #requestedMs = new Map<NodeId, number>();
 
   constructor(clock: RuntimeClock) {
     this.#clock = clock;
   }
 
-  asked(witness: NodeId): void {
-    this.#askedMs.set(witness, this.#clock.nowMs());
+  recordRequest(witness: NodeId): void {
+    this.#requestedMs.set(witness, this.#clock.nowMs());
   }
 
   /** Waits for the first request of a witness that may be disconnected. */
-  async untilAsked(witness: NodeId, waitMs: number, isCancelled: () => boolean): Promise<void> {
+  async waitForRequest(witness: NodeId, waitMs: number, isCancelled: () => boolean): Promise<void> {
     const clock = this.#clock;
     const untilMs = clock.nowMs() + waitMs;
-    while (clock.nowMs() < untilMs && !this.#askedMs.has(witness) && !isCancelled()) await wait(clock, LOOK_MS);
+    while (clock.nowMs() < untilMs && !this.#requestedMs.has(witness) && !isCancelled()) await wait(clock, POLL_MS);
   }
 
   /** Waits until no witness is still fetching. A witness that has all files exits, which closes its connection. */
-  async untilNobodyAsks(witnesses: readonly NodeId[], peers: () => readonly NodeId[]): Promise<void> {
+  async waitUntilIdle(witnesses: readonly NodeId[], peers: () => readonly NodeId[]): Promise<void> {
     const clock = this.#clock;
     const beganMs = clock.nowMs();
-    const mayAsk = (witness: NodeId): boolean => {
-      const askedMs = this.#askedMs.get(witness);
-      if (peers().includes(witness)) return clock.nowMs() < (askedMs ?? beganMs) + SILENCE_MS_MAX;
-      return askedMs !== undefined && clock.nowMs() < askedMs + RECONNECT_MS;
+    const mayRequest = (witness: NodeId): boolean => {
+      const requestedMs = this.#requestedMs.get(witness);
+      if (peers().includes(witness)) return clock.nowMs() < (requestedMs ?? beganMs) + SILENCE_MS_MAX;
+      return requestedMs !== undefined && clock.nowMs() < requestedMs + RECONNECT_MS;
     };
-    while (clock.nowMs() < beganMs + LEND_MS_MAX && witnesses.some(mayAsk)) await wait(clock, LOOK_MS);
+    while (clock.nowMs() < beganMs + SERVE_REPORT_MS_MAX && witnesses.some(mayRequest)) await wait(clock, POLL_MS);
   }
 }

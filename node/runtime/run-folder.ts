@@ -38,7 +38,7 @@ export const RUN_FILES = {
    */
   localCheckpoint: 'checkpoint.local',
   /** The analysis that a coordinator computes for witnesses, as JSON. */
-  lentAnalysis: 'analysis.local',
+  servedAnalysis: 'analysis.local',
   /** A witness's copy of that analysis. It exists only while windows.bin lacks the run's windows. */
   fetchedAnalysis: 'analysis.fetched',
   summary: 'summary.json',
@@ -69,7 +69,7 @@ export interface RunFolder {
   clearWindows(): void;
   writeSummary(summary: unknown, text: string): void;
   writeFacts(facts: unknown): void;
-  writePlays(plays: unknown): void;
+  writeInjections(plays: unknown): void;
   /** Writes the per-second columns without indentation, because they are large. */
   writeTimeline(timeline: unknown): void;
   writeHeat(heat: unknown): void;
@@ -171,7 +171,7 @@ export function openRunFolder(path: string): RunFolder {
     },
     writeSummary: (summary, text) => writeSummaryTo(path, summary, text),
     writeFacts: (facts) => replaceFile(join(path, RUN_FILES.facts), pretty(facts)),
-    writePlays: (plays) => replaceFile(join(path, RUN_FILES.plays), pretty(plays)),
+    writeInjections: (plays) => replaceFile(join(path, RUN_FILES.plays), pretty(plays)),
     writeTimeline: (timeline) => replaceFile(join(path, RUN_FILES.timeline), JSON.stringify(timeline)),
     writeHeat: (heat) => replaceFile(join(path, RUN_FILES.heat), JSON.stringify(heat)),
     flush() {

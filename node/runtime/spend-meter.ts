@@ -17,9 +17,9 @@ export function createSpendMeter({ price, wallNowMs, sentBytes }: SpendMeterInit
   let bytes = 0;
   return (spanMs) => {
     const nowBytes = sentBytes();
-    const bytesLately = Math.max(0, nowBytes - readBytes);
+    const recentBytes = Math.max(0, nowBytes - readBytes);
     readBytes = nowBytes;
-    bytes += bytesLately;
-    return spendingSeries(price, wallNowMs(), { bytes, bytesLately, spanMs });
+    bytes += recentBytes;
+    return spendingSeries(price, wallNowMs(), { bytes, recentBytes, spanMs });
   };
 }

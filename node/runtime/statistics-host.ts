@@ -6,7 +6,7 @@
 import { unreachable } from '../base/assert.ts';
 import { createNode } from '../core/node.ts';
 import type { NodeState } from '../core/state.ts';
-import { createRecent, type Recent } from '../goblin/recent.ts';
+import { createRecentThresholds, type RecentThresholds } from '../goblin/recent.ts';
 import type { RunOutputTypes } from '../outputs/output.ts';
 import { windowBudgetBytes } from '../report/disk-estimate.ts';
 import { mergeWindows } from '../report/merge-windows.ts';
@@ -16,10 +16,10 @@ import { createProofs, ed25519Keys } from '../wire/delivery-proofs.ts';
 import { CapacitySearch } from './capacity-search.ts';
 import { Collector, type CollectorInit } from './collector.ts';
 import type { RuntimeClock, RuntimeLog } from './components.ts';
-import { type LoadedRun, metricsOf } from './load-run.ts';
+import { type LoadedRun, runMetricsOf } from './load-run.ts';
 import { mergeRulesOf } from './merge-rules.ts';
 import { OutputFiles } from './output-files.ts';
-import { offenseNote, Replica } from './replica.ts';
+import { offenseNote, ReplicaRunner } from './replica.ts';
 import { type RunFolder, readWindows } from './run-folder.ts';
 import type { FromHost, HostCalls, HostSetup, ToHost } from './statistics-messages.ts';
 
@@ -39,7 +39,7 @@ function createStateCopy({ config, bootedMs }: HostSetup): NodeState {
   const refuse = (): never => {
     throw new Error('the copy of the state in the statistics thread must not be stepped');
   };
-  return createNode({ ...config, seal: refuse, verifyOrder: refuse }, bootedMs);
+  return createNode({ ...config, seal: refuse, verifyCommand: refuse }, bootedMs);
 }
 
 export class StatisticsHost {
@@ -48,11 +48,11 @@ export class StatisticsHost {
   readonly collector: Collector;
   readonly log: Pick<RuntimeLog, 'info' | 'warn' | 'error'>;
   readonly post: (message: FromHost) => void;
-  readonly #replica: Replica;
+  readonly #replica: ReplicaRunner;
   readonly #calls: HostCalls;
   readonly #clock: RuntimeClock;
   readonly #outputFiles: OutputFiles;
-  #recent: Recent | null = null;
+  #recent: RecentThresholds | null = null;
   #search: CapacitySearch | null = null;
   #run: LoadedRun | null = null;
   #actingTerm: number | null = null;
@@ -89,7 +89,7 @@ export class StatisticsHost {
       note: (note) => post({ type: 'note', note }),
       onAbortWanted: post,
     });
-    this.#replica = new Replica({
+    this.#replica = new ReplicaRunner({
       self: setup.config.self,
       incarnation: setup.config.incarnation,
       folder: setup.dataFolder,
@@ -108,10 +108,10 @@ export class StatisticsHost {
       views: () => this.collector.views(),
       timeline: (fromMs) => this.collector.timeline(fromMs),
       hasWindowsOf: (nodes) => this.collector.hasWindowsOf(nodes),
-      judgeRecent: (stretch) => this.#recent?.judge(stretch) ?? null,
-      lookAtSearch: (swarm) => this.#search?.look(swarm, this.#swarmNowMs()) ?? null,
+      judgeRecent: (stretch) => this.#recent?.evaluate(stretch) ?? null,
+      lookAtSearch: (swarm) => this.#search?.poll(swarm, this.#swarmNowMs()) ?? null,
       completeOutputFiles: () => this.#outputFiles.complete(readWindows(runFolder.path)),
-      judge: (request) => this.collector.judge(request),
+      judge: (request) => this.collector.evaluateRun(request),
       closeReplica: () => this.#replica.close(),
       close: async () => {
         await this.#replica.close();
@@ -127,7 +127,7 @@ export class StatisticsHost {
     switch (message.type) {
       case 'log':
         Object.assign(this.state, message.snapshot);
-        return this.collector.foldWaiting();
+        return this.collector.aggregateWaiting();
       case 'moment': {
         const { actingTerm, ...moment } = message.snapshot;
         Object.assign(this.state, moment);
@@ -137,8 +137,8 @@ export class StatisticsHost {
       case 'run': {
         const { timetable } = message.run.scenario;
         this.#run = message.run;
-        this.#recent = timetable === undefined ? null : createRecent(timetable, metricsOf(message.run));
-        return this.collector.foldWaiting();
+        this.#recent = timetable === undefined ? null : createRecentThresholds(timetable, runMetricsOf(message.run));
+        return this.collector.aggregateWaiting();
       }
       case 'add':
         return this.collector.add(message.groups);
@@ -148,13 +148,13 @@ export class StatisticsHost {
       case 'replica':
         return this.#replica.handle(message.message);
       case 'call':
-        return void this.#answer(message);
+        return void this.#respond(message);
       default:
         unreachable(message);
     }
   }
 
-  async #answer({ id, name, argument }: Extract<ToHost, { type: 'call' }>): Promise<void> {
+  async #respond({ id, name, argument }: Extract<ToHost, { type: 'call' }>): Promise<void> {
     try {
       this.post({ type: 'returned', id, value: await this.#calls[name](argument as never) });
     } catch (error) {

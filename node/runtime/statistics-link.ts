@@ -6,8 +6,8 @@ import { isLargeSwarm } from '../core/config.ts';
 import { StatisticsHost, type StatisticsHostInit } from './statistics-host.ts';
 import { createPoster, type FromHost, type HostCalls, listenTo, type ToHost } from './statistics-messages.ts';
 
-type Answer = Extract<FromHost, { type: 'returned' | 'threw' }>;
-export type HostEvent = Exclude<FromHost, Answer>;
+type CallResult = Extract<FromHost, { type: 'returned' | 'threw' }>;
+export type HostEvent = Exclude<FromHost, CallResult>;
 
 export interface StatisticsLinkInit extends Required<Omit<StatisticsHostInit, 'post' | 'analyze'>> {
   /** Entry point of the thread. If undefined, the host runs on the main thread. */
@@ -62,11 +62,11 @@ export class StatisticsLink {
     ...[argument]: Parameters<HostCalls[Name]>
   ): Promise<Awaited<ReturnType<HostCalls[Name]>>> {
     if (this.#ended !== null) return Promise.reject(this.#ended);
-    const answer = Promise.withResolvers<unknown>();
+    const result = Promise.withResolvers<unknown>();
     this.#idLast += 1;
-    this.#pending.set(this.#idLast, answer);
+    this.#pending.set(this.#idLast, result);
     this.send({ type: 'call', id: this.#idLast, name, argument });
-    return answer.promise as Promise<Awaited<ReturnType<HostCalls[Name]>>>;
+    return result.promise as Promise<Awaited<ReturnType<HostCalls[Name]>>>;
   }
 
   async close(): Promise<void> {

@@ -5,13 +5,13 @@ import { deserialize, serialize } from 'node:v8';
 import type { MessagePort, Worker } from 'node:worker_threads';
 import type { NodeConfig } from '../core/config.ts';
 import type { NodeState } from '../core/state.ts';
-import type { RecentJudgements, Stretch } from '../goblin/recent.ts';
+import type { RecentEvaluations, SwarmInterval } from '../goblin/recent.ts';
 import type { RowFile } from '../outputs/row-file.ts';
 import type { WindowGroup } from '../report/merge-windows.ts';
 import type { Note } from '../report/notes.ts';
 import type { Summary } from '../report/summary-types.ts';
 import type { SearchedSwarm, SearchPlan, SearchProgress } from './capacity-search.ts';
-import type { AbortWanted, Judgement, JudgeRequest, LiveTimeline, LiveViews } from './collector.ts';
+import type { AbortRequest, EvaluationRequest, LiveTimeline, LiveViews, RunEvaluation } from './collector.ts';
 import type { LogFields } from './components.ts';
 import type { LoadedRun } from './load-run.ts';
 import type { FromReplica, ToReplica } from './replica.ts';
@@ -20,7 +20,7 @@ export interface HostSetup {
   readonly swarmId: string;
   /** Signs the voter's batches. */
   readonly privateKey: Uint8Array;
-  readonly config: Omit<NodeConfig, 'seal' | 'verifyOrder'>;
+  readonly config: Omit<NodeConfig, 'seal' | 'verifyCommand'>;
   readonly bootedMs: number;
   readonly dataFolder: string;
   readonly runFolder: string;
@@ -31,9 +31,9 @@ export interface HostSetup {
 }
 
 /** State derived from the log. It is large, so it is sent only when the log has changed. */
-export type LogSnapshot = Pick<NodeState, 'facts' | 'chain' | 'coordinator' | 'fold'>;
+export type LogSnapshot = Pick<NodeState, 'facts' | 'chain' | 'coordinator' | 'assignmentState'>;
 /** State that changes independently of the log. */
-export type MomentSnapshot = Pick<NodeState, 'nowMs' | 'clock' | 'hold' | 'orphanSinceMs'> & {
+export type VolatileSnapshot = Pick<NodeState, 'nowMs' | 'clock' | 'startBlocker' | 'orphanSinceMs'> & {
   /** The term in which this node is the acting coordinator, or null. */
   readonly actingTerm: number | null;
 };
@@ -42,11 +42,11 @@ export interface HostCalls {
   views(): LiveViews;
   timeline(fromMs: number | undefined): LiveTimeline | null;
   hasWindowsOf(nodes: Summary['nodes']): boolean;
-  judgeRecent(stretch: Stretch): RecentJudgements | null;
+  judgeRecent(stretch: SwarmInterval): RecentEvaluations | null;
   lookAtSearch(swarm: SearchedSwarm): SearchProgress | null;
   /** Adds the windows from windows.bin that the output files lack. Resolves to false if that took too long. */
   completeOutputFiles(): Promise<boolean>;
-  judge(request: JudgeRequest): Promise<Judgement>;
+  judge(request: EvaluationRequest): Promise<RunEvaluation>;
   /** Resolves once everything that the replica received is counted. It then accepts nothing more. */
   closeReplica(): Promise<void>;
   /** Resolves once everything is on disk. */
@@ -55,7 +55,7 @@ export interface HostCalls {
 
 export type ToHost =
   | { readonly type: 'log'; readonly snapshot: LogSnapshot }
-  | { readonly type: 'moment'; readonly snapshot: MomentSnapshot }
+  | { readonly type: 'moment'; readonly snapshot: VolatileSnapshot }
   | { readonly type: 'run'; readonly run: LoadedRun }
   | { readonly type: 'add'; readonly groups: readonly WindowGroup[] }
   | { readonly type: 'search'; readonly plan: SearchPlan }
@@ -63,7 +63,7 @@ export type ToHost =
   | { readonly type: 'call'; readonly id: number; readonly name: keyof HostCalls; readonly argument: unknown };
 
 export type FromHost =
-  | AbortWanted
+  | AbortRequest
   | { readonly type: 'replica'; readonly message: FromReplica }
   | { readonly type: 'note'; readonly note: Note }
   | { readonly type: 'output-note'; readonly level: 'info' | 'warning'; readonly text: string }

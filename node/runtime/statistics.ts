@@ -6,26 +6,26 @@ import { closeSync } from 'node:fs';
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import { isActing, nodeName } from '../core/view.ts';
-import type { RecentJudgements, Stretch } from '../goblin/recent.ts';
+import type { RecentEvaluations, SwarmInterval } from '../goblin/recent.ts';
 import type { RunOutputTypes } from '../outputs/output.ts';
 import type { RowFile } from '../outputs/row-file.ts';
 import { WINDOWS_ABSENT } from '../report/absent-windows.ts';
 import { createAggregate } from '../report/aggregate.ts';
-import { boardView } from '../report/board-view.ts';
+import { dashboardView } from '../report/board-view.ts';
 import type { WindowGroup } from '../report/merge-windows.ts';
-import { STILL_MS_MIN, stoodStill } from '../report/mishaps.ts';
+import { STALL_MS_MIN, unresponsiveText } from '../report/mishaps.ts';
 import { withArtifacts } from '../report/summary-artifacts.ts';
 import type { SavedFacts } from '../report/summary-facts.ts';
 import type { ArtifactsSummary, Summary } from '../report/summary-types.ts';
 import type { SearchPlan } from './capacity-search.ts';
-import { filesOf, type JudgeInput, type LiveViews, type RunReport, type TimelineAnswer } from './collector.ts';
+import { type EvaluationInput, type LiveViews, type RunReport, runFileList, type TimelineResponse } from './collector.ts';
 import type { LoadedRun } from './load-run.ts';
 import type { EventDraft } from './loop.ts';
 import type { NodeProcess, NodeProcessInit } from './node-contract.ts';
 import type { NoteList } from './note-list.ts';
 import { OutputFiles } from './output-files.ts';
 import type { FromReplica } from './replica.ts';
-import { boardFacts } from './run-facts.ts';
+import { dashboardFacts } from './run-facts.ts';
 import { RUN_FILES, readWindows } from './run-folder.ts';
 import { type HostEvent, StatisticsLink } from './statistics-link.ts';
 import type { ToHost } from './statistics-messages.ts';
@@ -69,10 +69,10 @@ export class Statistics {
   #logSent = { version: '', nextMs: 0 };
   #views: LiveViews | null = null;
   #refreshing: Promise<void> | null = null;
-  #viewsAskedMs = Number.NEGATIVE_INFINITY;
+  #viewsRequestedMs = Number.NEGATIVE_INFINITY;
   #viewsRefreshedMs = Number.NEGATIVE_INFINITY;
   /** Never rejects. */
-  #judging: Promise<unknown> = Promise.resolve();
+  #evaluating: Promise<unknown> = Promise.resolve();
   #report: RunReport | null = null;
   #saved: SavedFacts | null = null;
   #cancelTimer: () => void = () => {};
@@ -115,11 +115,11 @@ export class Statistics {
   }
 
   /** For the coordinator of a run with a fault schedule. The callback is not called if the host has ended. */
-  judgeRecent(stretch: Stretch, answer: (judged: RecentJudgements) => void): void {
+  evaluateRecent(stretch: SwarmInterval, onResult: (evaluation: RecentEvaluations) => void): void {
     if (this.#link === null) this.start();
     this.#link
       ?.call('judgeRecent', stretch)
-      .then((judged) => judged !== null && answer(judged))
+      .then((evaluation) => evaluation !== null && onResult(evaluation))
       .catch(this.#onCallFailed);
   }
 
@@ -162,7 +162,7 @@ export class Statistics {
 
   #connect(threadPath: string | undefined): StatisticsLink {
     const { swarmId, privateKey, clock, state, renderSummary, dataFolder, runFolder, uploadMsMax, onFault } = this.#init;
-    const { seal: _seal, verifyOrder: _verifyOrder, ...config } = state.config;
+    const { seal: _seal, verifyCommand: _verifyOrder, ...config } = state.config;
     const outputFiles = this.#unclaimedFiles.splice(0);
     const setup = {
       swarmId,
@@ -193,14 +193,14 @@ export class Statistics {
 
   #sendState({ isUrgent = false } = {}): void {
     const { state, clock } = this.#init;
-    const { facts, chain, coordinator, fold, hold, orphanSinceMs } = state;
+    const { facts, chain, coordinator, assignmentState, startBlocker, orphanSinceMs } = state;
     const nowMs = clock.nowMs();
     const actingTerm = isActing(state, nowMs) ? (coordinator?.term ?? null) : null;
-    this.send({ type: 'moment', snapshot: { nowMs: state.nowMs, clock: state.clock, hold, orphanSinceMs, actingTerm } });
-    const version = `${state.log.size} ${fold?.count}`;
+    this.send({ type: 'moment', snapshot: { nowMs: state.nowMs, clock: state.clock, startBlocker, orphanSinceMs, actingTerm } });
+    const version = `${state.log.size} ${assignmentState?.count}`;
     if (version === this.#logSent.version || (nowMs < this.#logSent.nextMs && !isUrgent)) return;
-    if (this.#link?.localHost) this.#link.localHost.collector.foldWaiting();
-    else this.send({ type: 'log', snapshot: { facts: { ...facts, ready: new Map() }, chain, coordinator, fold } });
+    if (this.#link?.localHost) this.#link.localHost.collector.aggregateWaiting();
+    else this.send({ type: 'log', snapshot: { facts: { ...facts, ready: new Map() }, chain, coordinator, assignmentState } });
     this.#logSent = { version, nextMs: nowMs + SNAPSHOT_SPACING * (clock.nowMs() - nowMs) };
   }
 
@@ -212,16 +212,16 @@ export class Statistics {
       this.#scheduleTick();
       this.#notePause(dueMs, Math.round(nowMs - dueMs));
       this.#sendState();
-      if (nowMs < this.#viewsAskedMs + VIEWS_WANTED_MS && nowMs >= this.#viewsRefreshedMs + VIEWS_REFRESH_MS) void this.refreshViews();
+      if (nowMs < this.#viewsRequestedMs + VIEWS_WANTED_MS && nowMs >= this.#viewsRefreshedMs + VIEWS_REFRESH_MS) void this.refreshViews();
     });
   }
 
   /** Notes a pause of this process. Load nodes report their pauses in their windows instead. */
   #notePause(dueMs: number, lateMs: number): void {
     const { state, notes } = this.#init;
-    if (state.config.role === 'load' || lateMs < STILL_MS_MIN || state.chain.phase !== 'running') return;
+    if (state.config.role === 'load' || lateMs < STALL_MS_MIN || state.chain.phase !== 'running') return;
     const spans = [{ kind: 'trouble', key: `paused ${dueMs}`, is: 'whole', agoMs: lateMs }] as const;
-    notes.add({ kind: 'trouble', level: 'warning', text: stoodStill(nodeName(state, state.config.self), lateMs), spans });
+    notes.add({ kind: 'trouble', level: 'warning', text: unresponsiveText(nodeName(state, state.config.self), lateMs), spans });
   }
 
   #onEvent(event: HostEvent): void {
@@ -243,11 +243,11 @@ export class Statistics {
   /** If the host runs in a thread, the views date from the last `refreshViews`. This call keeps the refresh running for a while. */
   views(): LiveViews {
     const { state, clock } = this.#init;
-    this.#viewsAskedMs = clock.nowMs();
+    this.#viewsRequestedMs = clock.nowMs();
     const views = this.#link?.localHost?.collector.views() ?? this.#views;
     if (views !== null) return views;
     const empty = createAggregate({ isWinner: () => true });
-    const board = boardView(empty, boardFacts(state, this.#run, empty, [], clock.nowMs()), null);
+    const board = dashboardView(empty, dashboardFacts(state, this.#run, empty, [], clock.nowMs()), null);
     return { board, live: { health: new Map(), thresholds: [], latencyByPlace: [] } };
   }
 
@@ -268,7 +268,7 @@ export class Statistics {
   }
 
   /** Returns the per-second timeline so far, starting `fromMs` after T0. Null while nothing is collected or T0 is unknown. */
-  async timeline(fromMs?: number): Promise<TimelineAnswer | null> {
+  async timeline(fromMs?: number): Promise<TimelineResponse | null> {
     const { state, notes } = this.#init;
     if (!this.#link?.isAlive()) return null;
     this.#sendState();
@@ -277,7 +277,7 @@ export class Statistics {
     return live && { ...live, node: state.config.self, notes: notes.notes.filter(({ atSwarmMs }) => atSwarmMs >= sinceMs) };
   }
 
-  #write(link: StatisticsLink, input: JudgeInput): Promise<RunReport> {
+  #write(link: StatisticsLink, input: EvaluationInput): Promise<RunReport> {
     const { notes, lostAtMs } = this.#init;
     this.#sendState({ isUrgent: true });
     // The notes are copied, because the facts are written again when the artifacts are known and must not change.
@@ -285,12 +285,12 @@ export class Statistics {
       [this.#report, this.#saved] = [report, saved];
       return report;
     });
-    this.#judging = Promise.allSettled([written]);
+    this.#evaluating = Promise.allSettled([written]);
     return written;
   }
 
   /** Evaluates the run, writes the report, and passes the verdict to the core. */
-  judge(input: JudgeInput): void {
+  evaluateRun(input: EvaluationInput): void {
     const { log, emit } = this.#init;
     if (this.#run === null) return emit({ type: 'judged', exit: 'setupFailed', message: input.message });
     this.#write(this.#link ?? this.#connect(undefined), input).then(
@@ -303,12 +303,12 @@ export class Statistics {
   }
 
   /** Writes a report from this node's counted windows and `stored`, for a run that ended without a coordinator's report. */
-  async judgeAlone(
-    input: Pick<JudgeInput, 'reason' | 'message' | 'sealedExit'>,
+  async evaluateRunAlone(
+    input: Pick<EvaluationInput, 'reason' | 'message' | 'sealedExit'>,
     stored: () => Promise<readonly WindowGroup[]>,
   ): Promise<void> {
     const { state } = this.#init;
-    await this.#judging;
+    await this.#evaluating;
     if (this.#report !== null || this.#run === null) return;
     const link = this.#link ?? this.#connect(undefined);
     await link.call('closeReplica');
@@ -322,7 +322,7 @@ export class Statistics {
 
   /** Stores the report that another node wrote as coordinator. */
   adopt({ summary }: RunReport): void {
-    this.#keep({ ...summary, files: filesOf(this.#init.runFolder.path) });
+    this.#storeReport({ ...summary, files: runFileList(this.#init.runFolder.path) });
   }
 
   /** Returns whether this node's windows.bin holds everything that the summary counts. */
@@ -336,17 +336,17 @@ export class Statistics {
     const { summary } = this.#report;
     const files = summary.files.filter(({ path }) => path !== RUN_FILES.windows);
     const note = { code: 'windows-absent', level: 'note', message: WINDOWS_ABSENT } as const;
-    this.#keep({ ...summary, files, verdict: { ...summary.verdict, reasons: [...summary.verdict.reasons, note] } });
+    this.#storeReport({ ...summary, files, verdict: { ...summary.verdict, reasons: [...summary.verdict.reasons, note] } });
   }
 
   /** Adds the state of the artifacts to the report. */
   amend(artifacts: ArtifactsSummary): void {
     if (this.#report === null) return;
-    this.#keep(withArtifacts(this.#report.summary, artifacts));
+    this.#storeReport(withArtifacts(this.#report.summary, artifacts));
     if (this.#saved !== null) this.#init.runFolder.writeFacts({ ...this.#saved, artifacts });
   }
 
-  #keep(summary: Summary): void {
+  #storeReport(summary: Summary): void {
     const { runFolder, renderSummary } = this.#init;
     this.#report = { summary, text: renderSummary(summary) };
     runFolder.writeSummary(summary, this.#report.text);

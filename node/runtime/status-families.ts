@@ -3,8 +3,8 @@
 // nothing twice. Unknown values are omitted instead of being reported as zero.
 
 import { PHASES } from '../core/messages.ts';
-import type { Family } from '../report/metric-families.ts';
-import { type Label, labelsOf } from '../report/metric-names.ts';
+import type { MetricFamily } from '../report/metric-families.ts';
+import { labelsOf, type MetricLabel } from '../report/metric-names.ts';
 import type { StatusView } from './node-status.ts';
 
 interface Value {
@@ -14,10 +14,10 @@ interface Value {
 
 const MS_PER_S = 1000;
 
-function family(type: 'gauge' | 'counter', name: string, unit: string, help: string, values: readonly Value[]): Family[] {
+function family(type: 'gauge' | 'counter', name: string, unit: string, help: string, values: readonly Value[]): MetricFamily[] {
   const series = values.flatMap(({ tags = {}, value }) => {
     if (typeof value !== 'number' || !Number.isFinite(value)) return [];
-    const labels: Label[] = labelsOf(tags);
+    const labels: MetricLabel[] = labelsOf(tags);
     return [[JSON.stringify(labels), { labels, value, buckets: null }] as const];
   });
   const full = `quilt_${name}`;
@@ -26,7 +26,7 @@ function family(type: 'gauge' | 'counter', name: string, unit: string, help: str
     : [{ name: full, type, unit, help, scale: 1, bounds: [], boundsUnits: [], origin: full, series: new Map(series) }];
 }
 
-function ofNode({ node, phase, isCoordinator, term, nodes, workerPids, counters }: StatusView): Family[] {
+function nodeFamilies({ node, phase, isCoordinator, term, nodes, workerPids, counters }: StatusView): MetricFamily[] {
   const own = nodes.find((one) => one.node === node);
   const phases = PHASES.map((each) => ({ tags: { phase: each }, value: each === phase ? 1 : 0 }));
   const events = Object.entries(counters).map(([event, value]) => ({ tags: { event }, value }));
@@ -40,7 +40,7 @@ function ofNode({ node, phase, isCoordinator, term, nodes, workerPids, counters 
   ];
 }
 
-function ofRun({ board, nodes, thresholds, sinceT0Ms }: StatusView): Family[] {
+function runFamilies({ board, nodes, thresholds, sinceT0Ms }: StatusView): MetricFamily[] {
   const states = [...new Set(nodes.map(({ state }) => state))];
   const countOf = (wanted: string): number => nodes.filter(({ state }) => state === wanted).length;
   const rows = thresholds.map(({ selector: metric, expression, observed, state }) => ({ tags: { metric, expression }, observed, state }));
@@ -66,4 +66,7 @@ function ofRun({ board, nodes, thresholds, sinceT0Ms }: StatusView): Family[] {
   ];
 }
 
-export const statusFamilies = (status: StatusView): Family[] => [...ofNode(status), ...(status.isCoordinator ? ofRun(status) : [])];
+export const statusFamilies = (status: StatusView): MetricFamily[] => [
+  ...nodeFamilies(status),
+  ...(status.isCoordinator ? runFamilies(status) : []),
+];

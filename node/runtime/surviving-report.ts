@@ -7,9 +7,9 @@ import { isLargeSwarm, isObserver } from '../core/config.ts';
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import { sum } from '../report/numbers.ts';
-import type { JudgeInput, RunReport } from './collector.ts';
+import type { EvaluationInput, RunReport } from './collector.ts';
 import type { RuntimeClock } from './components.ts';
-import type { ControlAnswer, ControlRequest } from './control.ts';
+import type { ControlRequest, ControlResponse } from './control.ts';
 import type { NodeProcessInit } from './node-contract.ts';
 import { wait } from './runtime-clock.ts';
 
@@ -44,7 +44,7 @@ export function fetchingWitnesses(state: NodeState): NodeId[] {
  * Returns how a sealed run ended, for a witness that has counted the windows, and null for any other node. Such a
  * witness writes its own report if the coordinator died before transferring one.
  */
-export function substituteReportInput({ chain, config }: NodeState): Pick<JudgeInput, 'reason' | 'message' | 'sealedExit'> | null {
+export function substituteReportInput({ chain, config }: NodeState): Pick<EvaluationInput, 'reason' | 'message' | 'sealedExit'> | null {
   const hasWindows = config.role === 'witness' && (chain.voters.has(config.self) || !isLargeSwarm(config));
   // Use the drain decision's message, because the seal's message is the verdict.
   const drain = chain.decisions.find((decision) => decision.kind === 'phase' && decision.body.phase === 'draining');
@@ -52,11 +52,11 @@ export function substituteReportInput({ chain, config }: NodeState): Pick<JudgeI
   return { reason: chain.endReason, message: drain.body.message, sealedExit: chain.exit };
 }
 
-export function reportAsker(mesh: NodeProcessInit['mesh']): SurvivorSearch['ask'] {
+export function createReportRequester(mesh: NodeProcessInit['mesh']): SurvivorSearch['requestReport'] {
   const request = new TextEncoder().encode(JSON.stringify({ ask: 'report', direct: true } satisfies ControlRequest));
   return async (voter) => {
     const answer = await mesh.request(voter, 'control', request);
-    return answer.ok ? (JSON.parse(new TextDecoder().decode(answer.value)) as ControlAnswer) : null;
+    return answer.ok ? (JSON.parse(new TextDecoder().decode(answer.value)) as ControlResponse) : null;
   };
 }
 
@@ -69,7 +69,7 @@ export interface SurvivorSearch {
   readonly state: Pick<NodeState, 'chain' | 'config' | 'nowMs' | 'orphanSinceMs'>;
   readonly clock: RuntimeClock;
   /** Requests a voter's own report. Resolves to null if the voter is unreachable. */
-  readonly ask: (voter: NodeId) => Promise<ControlAnswer | null>;
+  readonly requestReport: (voter: NodeId) => Promise<ControlResponse | null>;
   readonly isCancelled: () => boolean;
 }
 
@@ -79,19 +79,21 @@ const windowsOf = ({ report }: SurvivingReport): number => sum(report.summary.no
  * Resolves to the most complete report once every reachable voter has written one, or to null if the run is sealed or
  * the search is canceled. A voter without a report may still have a coordinator, so the run may still be in progress.
  */
-export async function findSurvivingReport({ state, clock, ask, isCancelled }: SurvivorSearch): Promise<SurvivingReport | null> {
+export async function findSurvivingReport({ state, clock, requestReport, isCancelled }: SurvivorSearch): Promise<SurvivingReport | null> {
   const isOver = (): boolean => isCancelled() || state.chain.phase === 'sealed';
   const isOrphaned = (): boolean => !isOver() && state.nowMs - state.orphanSinceMs > state.config.timing.graceMs;
   while (!isOver()) {
     await wait(clock, POLL_MS);
     if (!isOrphaned()) continue;
     const voters = [...state.chain.voters].filter((voter) => voter !== state.config.self);
-    const first = await Promise.all(voters.map(ask));
+    const first = await Promise.all(voters.map(requestReport));
     if (!first.some((answer) => answer?.ok)) continue;
     // Retry unreachable voters, because this machine's network may have recovered after their dials failed.
-    const answers = await Promise.all(voters.map(async (voter, index) => ({ voter, answer: first[index] ?? (await ask(voter)) })));
-    if (!isOrphaned() || answers.some(({ answer }) => answer?.ok === false)) continue;
-    const found = answers.flatMap(({ voter, answer }) => (answer?.ok ? { voter, report: answer.value as RunReport } : []));
+    const responses = await Promise.all(
+      voters.map(async (voter, index) => ({ voter, answer: first[index] ?? (await requestReport(voter)) })),
+    );
+    if (!isOrphaned() || responses.some(({ answer }) => answer?.ok === false)) continue;
+    const found = responses.flatMap(({ voter, answer }) => (answer?.ok ? { voter, report: answer.value as RunReport } : []));
     const [best] = found.sort((one, other) => windowsOf(other) - windowsOf(one));
     if (best !== undefined) return best;
   }

@@ -12,7 +12,7 @@ export interface StoredWindow {
 }
 
 export const LENGTH_BYTES = 4;
-const PIECE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 /** Larger than any window. Prevents allocating for a corrupt length. */
 const RECORD_BYTES_MAX = 9 * 1024 * 1024;
 /** The first CBOR byte of every record. */
@@ -42,25 +42,25 @@ export function* readWindowFile(path: string, options: ReadOptions = {}): Genera
   const fd = openSync(path, 'r');
   try {
     const size = toByte ?? fstatSync(fd).size;
-    let [piece, pieceAt, at, goodBytes] = [Buffer.alloc(0), 0, fromByte, fromByte];
+    let [chunk, chunkAt, at, goodBytes] = [Buffer.alloc(0), 0, fromByte, fromByte];
     /**
      * Ensures that the chunk holds `bytes` from `at`, and returns the offset of `at` in it. Each refill allocates a new
      * chunk, because payloads may be views of the old one.
      */
-    const reach = (bytes: number): number => {
-      if (at + bytes > pieceAt + piece.length) {
-        [piece, pieceAt] = [Buffer.alloc(Math.max(bytes, PIECE_BYTES)), at];
-        readSync(fd, piece, 0, piece.length, at);
+    const ensureBuffered = (bytes: number): number => {
+      if (at + bytes > chunkAt + chunk.length) {
+        [chunk, chunkAt] = [Buffer.alloc(Math.max(bytes, CHUNK_BYTES)), at];
+        readSync(fd, chunk, 0, chunk.length, at);
         if (at > fromByte) onProgress?.(at - fromByte);
       }
-      return at - pieceAt;
+      return at - chunkAt;
     };
     while (at + LENGTH_BYTES < size) {
-      const head = reach(LENGTH_BYTES + 1);
-      const bytes = LENGTH_BYTES + piece.readUInt32BE(head);
-      const isLikely = piece[head + LENGTH_BYTES] === LIST_OF_THREE && bytes <= Math.min(RECORD_BYTES_MAX, size - at);
-      const from = isLikely ? reach(bytes) : null;
-      const record = from === null ? null : recordOf(piece.subarray(from + LENGTH_BYTES, from + bytes));
+      const head = ensureBuffered(LENGTH_BYTES + 1);
+      const bytes = LENGTH_BYTES + chunk.readUInt32BE(head);
+      const isLikely = chunk[head + LENGTH_BYTES] === LIST_OF_THREE && bytes <= Math.min(RECORD_BYTES_MAX, size - at);
+      const from = isLikely ? ensureBuffered(bytes) : null;
+      const record = from === null ? null : recordOf(chunk.subarray(from + LENGTH_BYTES, from + bytes));
       at += record === null ? 1 : bytes;
       if (record === null) continue;
       goodBytes += bytes;

@@ -1,7 +1,7 @@
 // Runs the sender state machine (delivery/sender.ts) with the node's spool and a timer.
 
 import type { NodeId, WindowFrame } from '../core/messages.ts';
-import { type AckMessage, DELIVERY_BOUNDS, type DeliveryView, splitFrames } from '../delivery/messages.ts';
+import { type AckMessage, DELIVERY_LIMITS, type DeliveryView, splitFrames } from '../delivery/messages.ts';
 import { createSender, type SenderEvent, stepSender, type Transmission } from '../delivery/sender.ts';
 import { encodeDelivery } from '../wire/delivery-codec.ts';
 import type { Prover } from '../wire/delivery-proofs.ts';
@@ -38,7 +38,7 @@ export function createWindowSender(init: WindowSenderInit): WindowSender {
     const frames = fresh !== undefined && ranges[0]?.first === fresh.number ? [fresh] : [];
     if (frames.length === 0) for (const { first, last } of ranges) frames.push(...(await init.readSpool(first, last)));
     // An oversized window becomes a gap in the report, and does not block the others.
-    const fitting = frames.filter(({ payload }) => payload.byteLength <= DELIVERY_BOUNDS.windowBytesMax);
+    const fitting = frames.filter(({ payload }) => payload.byteLength <= DELIVERY_LIMITS.windowBytesMax);
     const parts = splitFrames(fitting.map((frame) => ({ ...frame, proof: init.prove(frame, isEntrusted ? to : null) })));
     // An empty retransmission would immediately trigger the same request again, forever.
     if (parts.length === 0 && ranges.length > 0 && !header.isFirstOffer) return;

@@ -48,7 +48,7 @@ const WINDOW_MS = 1000;
 /** Minimum length of a window that is closed early. CPU time over a shorter period is mostly rounding error. */
 const WINDOW_MS_MIN = 100;
 /** How long a window waits for a late worker. Any longer, and a stalled worker would delay the metrics of all others. */
-const PATIENCE_MS = 400;
+const LATE_WORKER_WAIT_MS = 400;
 /** Limit on pending errors that belong to no worker's delta. They come from worker deaths and are few. */
 const ERRORS_MAX = 1_000;
 
@@ -59,7 +59,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
    * Live workers that have reported, each with its last delta. Every window expects a delta from each. A worker that
    * misses one window keeps its last gauge values in it, and after that they are unknown.
    */
-  const speaking = new Map<number, WorkerDelta | null>();
+  const reporting = new Map<number, WorkerDelta | null>();
   let errors: ErrorCount[] = [];
   /** Taint reasons for data that is permanently missing from the open window. */
   const lostParts = new Set<string>(init.numberLast > 0 ? [LOST_PART.node] : []);
@@ -73,7 +73,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
   let isClosing = false;
   let cancelTimer: () => void = () => {};
 
-  const silent = (): number[] => [...speaking.keys()].filter((worker) => !deltas.has(worker));
+  const silent = (): number[] => [...reporting.keys()].filter((worker) => !deltas.has(worker));
 
   const schedule = (atMs: number): void => {
     cancelTimer();
@@ -85,16 +85,16 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
     if (lateMs < 0) schedule(dueAtMs);
     else if (silent().length === 0) void close();
     // If this process was paused, the workers' messages are read in the next event loop iteration.
-    else if (lateMs >= PATIENCE_MS) void clock.turn().then(close);
-    else schedule(dueAtMs + PATIENCE_MS);
+    else if (lateMs >= LATE_WORKER_WAIT_MS) void clock.turn().then(close);
+    else schedule(dueAtMs + LATE_WORKER_WAIT_MS);
   };
 
   const take = (closedAtMs: number): Window => {
     const span = followingSpan(endedMs, init.toSwarmMs(openedAtMs), init.toSwarmMs(closedAtMs));
     endedMs = span.startMs + span.durationMs;
     const missed = silent();
-    const levels = missed.flatMap((worker) => speaking.get(worker) ?? []).map(levelsOf);
-    for (const worker of missed) speaking.set(worker, null);
+    const levels = missed.flatMap((worker) => reporting.get(worker) ?? []).map(levelsOf);
+    for (const worker of missed) reporting.set(worker, null);
     const merged = mergeWorkerDeltas([...deltas.values(), ...levels, { series: init.own(closedAtMs - openedAtMs), errors, load: [] }]);
     deltas.clear();
     errors = [];
@@ -113,7 +113,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
     cancelTimer();
     const nowMs = clock.nowMs();
     // Seconds missed during a pause are not made up. One longer window covers them.
-    dueAtMs += WINDOW_MS * Math.max(1, Math.ceil((nowMs - PATIENCE_MS - dueAtMs) / WINDOW_MS));
+    dueAtMs += WINDOW_MS * Math.max(1, Math.ceil((nowMs - LATE_WORKER_WAIT_MS - dueAtMs) / WINDOW_MS));
     const window = take(nowMs);
     const frame: WindowFrame = { number: window.number, payload: encodeWindow(window) };
     try {
@@ -143,13 +143,13 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
       schedule(dueAtMs);
     },
     add(worker, delta) {
-      speaking.set(worker, delta);
+      reporting.set(worker, delta);
       const before = deltas.get(worker);
       deltas.set(worker, before === undefined ? delta : joinDeltas(before, delta));
       if (!isClosing && clock.nowMs() >= dueAtMs && silent().length === 0) void close();
     },
     forget(worker) {
-      if (speaking.delete(worker)) lostParts.add(LOST_PART.worker);
+      if (reporting.delete(worker)) lostParts.add(LOST_PART.worker);
     },
     addError(error) {
       if (errors.length < ERRORS_MAX) errors.push(error);

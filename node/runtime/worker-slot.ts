@@ -2,7 +2,7 @@
 // keeps the worker's claims and tasks, so that the pool (worker-pool.ts) can give them to the replacement. Restarts use
 // exponential backoff, so that a scenario that kills its workers immediately does not become a fork bomb.
 
-import { retryWaits } from '../base/retry.ts';
+import { exponentialBackoff } from '../base/retry.ts';
 import type { Claim } from '../core/messages.ts';
 import type { MeetingFacts } from '../plan/plan-types.ts';
 import type { GroupLoad } from '../report/stats-types.ts';
@@ -45,14 +45,14 @@ export interface WorkerSlotInit {
   readonly clock: RuntimeClock;
   readonly setup: ToWorker;
   /** Returns the state that every started or restarted worker needs after its setup: meeting facts and the grant. */
-  readonly greeting: () => readonly ToWorker[];
+  readonly initialMessages: () => readonly ToWorker[];
   readonly onMessage: (slot: WorkerSlot, message: FromWorker) => void;
   /** Called when the process dies unexpectedly, before the replacement starts. */
   readonly onDeath: (slot: WorkerSlot, description: string) => void;
   readonly onReady: (slot: WorkerSlot) => void;
 }
 
-const restartMs = retryWaits({ firstMs: 200, maxMs: 10_000 });
+const restartMs = exponentialBackoff({ firstMs: 200, maxMs: 10_000 });
 /** Grace period between the 'exit' message and SIGKILL. */
 const EXIT_MS_MAX = 1_000;
 
@@ -75,7 +75,7 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
     if (message.type === 'ready' && link !== null) {
       isReady = true;
       hasStarted = true;
-      for (const each of [...init.greeting(), ...held]) link.send(each);
+      for (const each of [...init.initialMessages(), ...held]) link.send(each);
       held = [];
       init.onReady(slot);
     }

@@ -6,17 +6,17 @@
 // due sessions through the ramp limiter and skips past ones. A worker that does not stop in time is killed, because the
 // owner must generate no load after its deadline (P3).
 
-import type { Start, Stop } from '../core/events.ts';
+import type { StartEffect, StopEffect } from '../core/events.ts';
 import type { Claim } from '../core/messages.ts';
 import { WORKERS_MAX, workersToHold } from '../plan/held-connections.ts';
-import type { MeetingFacts, ScaleOrder, Shard, ShardId } from '../plan/plan-types.ts';
+import type { MeetingFacts, ScaleCommand, Shard, ShardId } from '../plan/plan-types.ts';
 import type { GroupLoad } from '../report/stats-types.ts';
-import type { ClaimId, FromWorker, TimedTrouble, ToWorker } from '../worker/protocol.ts';
+import type { ClaimId, FromWorker, TimedClientFault, ToWorker } from '../worker/protocol.ts';
 import type { RuntimeClock, SpawnWorker } from './components.ts';
 import type { EventDraft } from './loop.ts';
 import { createWorkerSlot, factMessages, type WorkerSlot } from './worker-slot.ts';
 
-export type WorkerDelta = Extract<FromWorker, { type: 'delta' }>;
+export type WorkerDeltaMessage = Extract<FromWorker, { type: 'delta' }>;
 type SetupMessage = Extract<ToWorker, { type: 'setup' }>;
 
 export interface WorkerPoolInit {
@@ -30,7 +30,7 @@ export interface WorkerPoolInit {
   readonly connectionsOf: (shard: Shard) => number;
   readonly connectionsMax: number;
   readonly emit: (event: EventDraft) => void;
-  readonly onDelta: (workerIndex: number, delta: WorkerDelta) => void;
+  readonly onDelta: (workerIndex: number, delta: WorkerDeltaMessage) => void;
   readonly onDeath: (workerIndex: number, description: string, lost: readonly GroupLoad[]) => void;
   readonly onAbortWanted: (message: string) => void;
   readonly onNote: (level: 'info' | 'warn' | 'error', message: string) => void;
@@ -41,14 +41,14 @@ export interface WorkerPool {
   prepare(claims: readonly Claim[]): void;
   provision(claim: Claim, meetings: readonly number[]): void;
   teardown(claim: Claim, facts: readonly MeetingFacts[]): void;
-  load(start: Extract<Start, { what: 'load' }>): void;
-  stop(stop: Stop): void;
+  load(start: Extract<StartEffect, { what: 'load' }>): void;
+  stop(stop: StopEffect): void;
   grant(untilMs: number): void;
-  scale(scale: ScaleOrder): void;
+  scale(scale: ScaleCommand): void;
   meetings(facts: readonly MeetingFacts[]): void;
   /** Applies a client fault on all workers, including those that start before it ends. */
-  trouble(trouble: TimedTrouble): void;
-  relieve(id: string): void;
+  injectFault(trouble: TimedClientFault): void;
+  healFault(id: string): void;
   /** Requests an immediate delta from every worker. */
   flush(): void;
   pids(): number[];
@@ -66,17 +66,17 @@ export const claimIdOf = (claim: Claim): ClaimId => `${claim.shard}.${claim.epoc
 
 export const createWorkerPool = (init: WorkerPoolInit): WorkerPool => new Pool(init);
 
-type TaskAnswer = Extract<FromWorker, { type: 'provisioned' | 'provision-failed' | 'torn-down' }>;
+type TaskResult = Extract<FromWorker, { type: 'provisioned' | 'provision-failed' | 'torn-down' }>;
 
 class Pool implements WorkerPool {
   readonly #init: WorkerPoolInit;
   readonly #slots: WorkerSlot[] = [];
   readonly #facts: MeetingFacts[] = [];
-  readonly #scales: ScaleOrder[] = [];
+  readonly #scales: ScaleCommand[] = [];
   readonly #preparing: (readonly Claim[])[] = [];
   /** When each worker last sent a message. */
-  readonly #heardMs = new Map<WorkerSlot, number>();
-  #troubles: TimedTrouble[] = [];
+  readonly #lastMessageMs = new Map<WorkerSlot, number>();
+  #faults: TimedClientFault[] = [];
   #cancelWatch: () => void = () => {};
   #problem: string | null = null;
   #grantUntilMs = 0;
@@ -95,10 +95,10 @@ class Pool implements WorkerPool {
         spawn,
         clock,
         setup: { type: 'setup', ...setup, workerIndex: index },
-        greeting: () => [
+        initialMessages: () => [
           ...factMessages(this.#facts),
           { type: 'grant', untilMs: this.#grantUntilMs },
-          ...this.#troublesLeft().map((trouble) => ({ type: 'trouble', trouble }) as const),
+          ...this.#activeFaults().map((trouble) => ({ type: 'trouble', trouble }) as const),
         ],
         onMessage: (from, message) => this.#onMessage(from, message),
         onDeath: (from, description) => this.#onDeath(from, description),
@@ -115,11 +115,11 @@ class Pool implements WorkerPool {
     const held = connections.map((count) => Math.min(count, connectionsMax));
     this.#startUpTo(Math.min(workersToHold(held, connectionsMax), claims.length));
     this.#preparing.push(claims);
-    this.#answerPrepared();
+    this.#emitPrepared();
   }
 
   provision(claim: Claim, meetings: readonly number[]): void {
-    const slot = this.#lightest();
+    const slot = this.#leastLoaded();
     const id = claimIdOf(claim);
     slot.tasks.set(id, { claim, what: 'provision', meetings: new Set(meetings) });
     slot.send({ type: 'provision', id, shard: this.#init.shardOf(claim.shard), meetings });
@@ -128,16 +128,16 @@ class Pool implements WorkerPool {
   teardown(claim: Claim, meetings: readonly MeetingFacts[]): void {
     // Workers that failed their setup created no meetings and would never respond.
     if (meetings.length === 0) return this.#init.emit({ type: 'torn-down', claim, meetings: [], failures: 0 });
-    const slot = this.#lightest();
+    const slot = this.#leastLoaded();
     const id = claimIdOf(claim);
     slot.tasks.set(id, { claim, what: 'teardown', meetings: new Set(meetings.map(({ meeting }) => meeting)) });
     slot.send({ type: 'teardown', id, shard: this.#init.shardOf(claim.shard), meetings });
   }
 
-  load({ claim, t0Ms, fromMs, restartRatePerS }: Extract<Start, { what: 'load' }>): void {
+  load({ claim, t0Ms, fromMs, restartRatePerS }: Extract<StartEffect, { what: 'load' }>): void {
     const id = claimIdOf(claim);
     const shard = this.#init.shardOf(claim.shard);
-    const slot = this.#roomiest(shard);
+    const slot = this.#slotWithCapacity(shard);
     // The core's rate is for the whole node, and each worker limits its own restarts.
     const rate = restartRatePerS / this.#slots.length;
     const message = { type: 'load', id, shard, t0Ms, fromMs, restartRatePerS: rate, scales: [...this.#scales] } as const;
@@ -146,7 +146,7 @@ class Pool implements WorkerPool {
     if (slot.isReady()) slot.send(message);
   }
 
-  stop({ claims, graceMs, reason }: Stop): void {
+  stop({ claims, graceMs, reason }: StopEffect): void {
     const wanted = new Set(claims.map(claimIdOf));
     for (const slot of this.#slots) {
       const ids = [...slot.loads.keys()].filter((id) => wanted.delete(id));
@@ -168,36 +168,36 @@ class Pool implements WorkerPool {
 
   grant(untilMs: number): void {
     this.#grantUntilMs = untilMs;
-    this.#tellAll({ type: 'grant', untilMs });
+    this.#broadcast({ type: 'grant', untilMs });
   }
 
-  scale(scale: ScaleOrder): void {
+  scale(scale: ScaleCommand): void {
     this.#scales.push(scale);
-    this.#tellAll({ type: 'scale', scale });
+    this.#broadcast({ type: 'scale', scale });
   }
 
   meetings(added: readonly MeetingFacts[]): void {
     this.#facts.push(...added);
-    for (const message of factMessages(added)) this.#tellAll(message);
+    for (const message of factMessages(added)) this.#broadcast(message);
   }
 
-  trouble(trouble: TimedTrouble): void {
-    this.#troubles = [...this.#troublesLeft(), trouble];
-    this.#tellAll({ type: 'trouble', trouble });
+  injectFault(trouble: TimedClientFault): void {
+    this.#faults = [...this.#activeFaults(), trouble];
+    this.#broadcast({ type: 'trouble', trouble });
   }
 
-  relieve(id: string): void {
-    this.#troubles = this.#troubles.filter((trouble) => trouble.id !== id);
-    this.#tellAll({ type: 'relieve', id });
+  healFault(id: string): void {
+    this.#faults = this.#faults.filter((trouble) => trouble.id !== id);
+    this.#broadcast({ type: 'relieve', id });
   }
 
   flush(): void {
-    this.#tellAll({ type: 'flush' });
+    this.#broadcast({ type: 'flush' });
   }
 
-  #troublesLeft(): TimedTrouble[] {
+  #activeFaults(): TimedClientFault[] {
     const nowMs = this.#init.clock.nowMs();
-    return this.#troubles.filter(({ what, atMs, untilMs }) => (what === 'cut' ? atMs : untilMs) > nowMs);
+    return this.#faults.filter(({ what, atMs, untilMs }) => (what === 'cut' ? atMs : untilMs) > nowMs);
   }
 
   pids(): number[] {
@@ -210,11 +210,11 @@ class Pool implements WorkerPool {
   }
 
   /** A worker that is not ready receives facts and grants with its initial messages, so queuing them would duplicate them. */
-  #tellAll(message: ToWorker): void {
+  #broadcast(message: ToWorker): void {
     for (const slot of this.#slots) if (slot.isReady()) slot.send(message);
   }
 
-  #lightest(among: readonly WorkerSlot[] = this.#slots): WorkerSlot {
+  #leastLoaded(among: readonly WorkerSlot[] = this.#slots): WorkerSlot {
     return among.reduce((best, slot) => (costOf(slot) < costOf(best) ? slot : best));
   }
 
@@ -222,35 +222,35 @@ class Pool implements WorkerPool {
    * Returns the least loaded worker that can hold the shard's connections. Starts a new one if necessary, because a
    * lost node's shards arrive unplanned.
    */
-  #roomiest(shard: Shard): WorkerSlot {
+  #slotWithCapacity(shard: Shard): WorkerSlot {
     const { connectionsOf, connectionsMax } = this.#init;
     const wanted = Math.min(connectionsOf(shard), connectionsMax);
-    if (wanted === 0) return this.#lightest();
+    if (wanted === 0) return this.#leastLoaded();
     const heldBy = (slot: WorkerSlot): number =>
       [...slot.loads.values()].reduce((sum, { message }) => sum + connectionsOf(message.shard), 0);
     const find = (): WorkerSlot[] => this.#slots.filter((slot) => heldBy(slot) + wanted <= connectionsMax);
     if (find().length === 0) this.#startUpTo(this.#slots.length + 1);
-    const roomy = find();
-    return this.#lightest(roomy.length === 0 ? this.#slots : roomy);
+    const candidates = find();
+    return this.#leastLoaded(candidates.length === 0 ? this.#slots : candidates);
   }
 
-  #answerPrepared(): void {
+  #emitPrepared(): void {
     if (this.#problem === null && !this.#slots.every((slot) => slot.isReady())) return;
     for (const claims of this.#preparing.splice(0)) this.#init.emit({ type: 'prepared', claims, problem: this.#problem });
   }
 
   #onMessage(slot: WorkerSlot, message: FromWorker): void {
-    this.#heardMs.set(slot, this.#init.clock.nowMs());
+    this.#lastMessageMs.set(slot, this.#init.clock.nowMs());
     switch (message.type) {
       case 'ready':
-        return this.#answerPrepared();
+        return this.#emitPrepared();
       case 'setup-failed':
         this.#problem ??= message.message;
-        return this.#answerPrepared();
+        return this.#emitPrepared();
       case 'provisioned':
       case 'provision-failed':
       case 'torn-down':
-        return this.#onTaskAnswer(slot, message);
+        return this.#onTaskResult(slot, message);
       case 'stopped':
         return this.#onStopped(slot, message.ids, message.finished);
       case 'delta':
@@ -263,7 +263,7 @@ class Pool implements WorkerPool {
     }
   }
 
-  #onTaskAnswer(slot: WorkerSlot, message: TaskAnswer): void {
+  #onTaskResult(slot: WorkerSlot, message: TaskResult): void {
     const { emit } = this.#init;
     const task = slot.tasks.get(message.id);
     if (task === undefined) return;
@@ -320,8 +320,8 @@ class Pool implements WorkerPool {
       // After a pause of this process, the workers' messages are still unread, so their silence does not count.
       const hasPaused = nowMs - setMs > WATCH_MS * 2;
       for (const slot of this.#slots) {
-        if (hasPaused || !slot.isReady() || !this.#heardMs.has(slot)) this.#heardMs.set(slot, nowMs);
-        if (nowMs - (this.#heardMs.get(slot) ?? nowMs) <= SILENT_MS_MAX) continue;
+        if (hasPaused || !slot.isReady() || !this.#lastMessageMs.has(slot)) this.#lastMessageMs.set(slot, nowMs);
+        if (nowMs - (this.#lastMessageMs.get(slot) ?? nowMs) <= SILENT_MS_MAX) continue;
         onNote('error', `worker ${slot.index} has been silent for ${SILENT_MS_MAX / 1000} s and is being killed`);
         slot.kill();
       }

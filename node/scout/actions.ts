@@ -18,22 +18,22 @@ import {
   writeSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { clean } from '../base/clean-text.ts';
-import { words } from '../base/shell-words.ts';
-import type { Action, Check, FileLimit, Run } from '../faults/fault.ts';
-import { comesTrue, type Machine, runProgram } from './machine.ts';
+import { sanitizeLine } from '../base/clean-text.ts';
+import { shellJoin } from '../base/shell-words.ts';
+import type { FileLimit, HostAction, HostCheck, HostCommand } from '../faults/fault.ts';
+import { type HostRuntime, pollUntil, runProgram } from './machine.ts';
 import {
   allPids,
+  ancestryOf,
   type FoundProcess,
-  findMarked,
+  findByFaultTag,
   findProcesses,
   isRunning,
   isStopped,
-  lineageOf,
   matcherOf,
-  maybeSignal,
   processOf,
   softFileLimitOf,
+  trySignal,
 } from './processes.ts';
 
 /** A process with a lot of memory takes seconds to exit. */
@@ -41,7 +41,7 @@ const DYING_MS_MAX = 10_000;
 /** A service that exits with an error within this time counts as not started. */
 const STARTING_MS = 300;
 const FILLS_MAX = 64;
-const COMPLAINT_LENGTH_MAX = 200;
+const STDERR_LENGTH_MAX = 200;
 
 /**
  * Open descriptors of the folders that contain this process's fill files, so that a file is still found after its
@@ -56,75 +56,75 @@ function presentPathOf(file: string): string {
 }
 
 /** Performs any action except a hog, which is started in advance (hog.ts). */
-export async function perform(action: Action, machine: Machine): Promise<void> {
-  if ('run' in action) await succeed(action, machine);
+export async function performAction(action: HostAction, machine: HostRuntime): Promise<void> {
+  if ('run' in action) await runOrThrow(action, machine);
   else if ('start' in action) await start(action, machine);
   else if ('write' in action) overwrite(action.write, action.text);
   else if ('fill' in action) await fill(action.fill, action.leaveBytes, machine);
   else if ('remove' in action) unlinkSync(presentPathOf(action.remove));
-  else if ('endMarked' in action) await killAll(() => findMarked(action.endMarked), machine);
-  else if ('lift' in action) for (const pid of pidsUnder(action.lift)) await succeed(limitFiles(pid, action.toSoft), machine);
+  else if ('endMarked' in action) await killAll(() => findByFaultTag(action.endMarked), machine);
+  else if ('lift' in action) for (const pid of pidsUnder(action.lift)) await runOrThrow(limitFiles(pid, action.toSoft), machine);
   else if ('hog' in action) throw new Error('a hog cannot be used as an undo action');
-  else if (action.to.filter((each) => maybeSignal(each, action.signal)).length === 0) throw new Error('the process has already exited');
+  else if (action.to.filter((each) => trySignal(each, action.signal)).length === 0) throw new Error('the process has already exited');
 }
 
-export async function isMet(check: Check, machine: Machine): Promise<boolean> {
+export async function isCheckMet(check: HostCheck, machine: HostRuntime): Promise<boolean> {
   if ('notStopped' in check) return !isStopped(check.notStopped);
   if ('runs' in check) return !check.after.some(isRunning) && findProcesses(check.runs).length > 0;
   if ('noFile' in check) return isMissing(presentPathOf(check.noFile));
-  if ('file' in check) return isMissing(check.file) || !plainTextOf(check.file).split('\n').includes(check.lacksLine);
-  if ('noneMarked' in check) return findMarked(check.noneMarked).length === 0;
+  if ('file' in check) return isMissing(check.file) || !readPlainFile(check.file).split('\n').includes(check.lacksLine);
+  if ('noneMarked' in check) return findByFaultTag(check.noneMarked).length === 0;
   if ('noneUnder' in check) return pidsUnder(check.noneUnder).length === 0;
-  const out = await succeed(check, machine);
+  const out = await runOrThrow(check, machine);
   return check.lacks === undefined || !out.includes(check.lacks);
 }
 
 /** Formats an undo action as shell commands, using the current process IDs. */
-export function commandsOf(action: Action): string[] {
+export function shellCommandsOf(action: HostAction): string[] {
   const kill = (signal: string, all: readonly FoundProcess[]) => all.filter(isRunning).map(({ pid }) => `kill -${signal.slice(3)} ${pid}`);
-  const print = (text: string): string => words('printf', '%b', text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n'));
-  if ('run' in action) return [`${action.input === undefined ? '' : `${print(action.input)} | `}${words(...action.run)}`];
+  const print = (text: string): string => shellJoin('printf', '%b', text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n'));
+  if ('run' in action) return [`${action.input === undefined ? '' : `${print(action.input)} | `}${shellJoin(...action.run)}`];
   if ('signal' in action) return kill(action.signal, action.to);
-  if ('start' in action) return [...kill('SIGKILL', action.after), words('setsid', '-f', ...action.start)];
-  if ('write' in action) return [`${print(action.text)} > ${words(action.write)}`];
-  if ('remove' in action) return [words('rm', presentPathOf(action.remove))];
-  if ('endMarked' in action) return kill('SIGKILL', findMarked(action.endMarked));
-  return 'lift' in action ? pidsUnder(action.lift).flatMap((pid) => commandsOf(limitFiles(pid, action.toSoft))) : [];
+  if ('start' in action) return [...kill('SIGKILL', action.after), shellJoin('setsid', '-f', ...action.start)];
+  if ('write' in action) return [`${print(action.text)} > ${shellJoin(action.write)}`];
+  if ('remove' in action) return [shellJoin('rm', presentPathOf(action.remove))];
+  if ('endMarked' in action) return kill('SIGKILL', findByFaultTag(action.endMarked));
+  return 'lift' in action ? pidsUnder(action.lift).flatMap((pid) => shellCommandsOf(limitFiles(pid, action.toSoft))) : [];
 }
 
-export const limitFiles = (pid: number, soft: number): Run => ({ run: ['prlimit', `--pid=${pid}`, `--nofile=${soft}:`] });
+export const limitFiles = (pid: number, soft: number): HostCommand => ({ run: ['prlimit', `--pid=${pid}`, `--nofile=${soft}:`] });
 
 const isMissing = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false }) === undefined;
 
-async function succeed(run: Run, machine: Machine): Promise<string> {
+async function runOrThrow(run: HostCommand, machine: HostRuntime): Promise<string> {
   const { code, out, err } = await runProgram(run, machine);
   if (code === 0) return out;
-  const said = clean(err.trim()).slice(0, COMPLAINT_LENGTH_MAX);
-  throw new Error(`${run.run[0]} ${code === null ? 'could not be started' : `exited with code ${code}`}${said === '' ? '' : `: ${said}`}`);
+  const stderr = sanitizeLine(err.trim()).slice(0, STDERR_LENGTH_MAX);
+  throw new Error(
+    `${run.run[0]} ${code === null ? 'could not be started' : `exited with code ${code}`}${stderr === '' ? '' : `: ${stderr}`}`,
+  );
 }
 
 /** Searches again after each round, because a process may have started another. */
-async function killAll(find: () => readonly FoundProcess[], { clock }: Machine): Promise<void> {
+async function killAll(find: () => readonly FoundProcess[], { clock }: HostRuntime): Promise<void> {
   let dying: FoundProcess[] = [];
-  const areGone = await comesTrue(clock, DYING_MS_MAX, () => {
-    dying = [...dying, ...find().filter(({ pid }) => !dying.some((each) => each.pid === pid))].filter((each) =>
-      maybeSignal(each, 'SIGKILL'),
-    );
+  const areGone = await pollUntil(clock, DYING_MS_MAX, () => {
+    dying = [...dying, ...find().filter(({ pid }) => !dying.some((each) => each.pid === pid))].filter((each) => trySignal(each, 'SIGKILL'));
     return dying.length === 0;
   });
   if (!areGone) throw new Error(`process ${dying[0]?.pid} did not exit`);
 }
 
 async function start(
-  { start: [program = '', ...args], after, unless }: Extract<Action, { start: unknown }>,
-  machine: Machine,
+  { start: [program = '', ...args], after, unless }: Extract<HostAction, { start: unknown }>,
+  machine: HostRuntime,
 ): Promise<void> {
   await killAll(() => after, machine);
   if (findProcesses(unless).length > 0) return;
   const child = spawn(program, args, { env: machine.environment, cwd: '/', detached: true, stdio: 'ignore' });
   await once(child, 'spawn');
   child.unref();
-  await comesTrue(machine.clock, STARTING_MS, () => child.exitCode !== null);
+  await pollUntil(machine.clock, STARTING_MS, () => child.exitCode !== null);
   if ((child.exitCode ?? 0) !== 0) throw new Error(`${program} exited with code ${child.exitCode}`);
 }
 
@@ -137,7 +137,7 @@ function withPlainFile<Value>(path: string, flags: number, use: (file: number) =
   }
 }
 
-export const plainTextOf = (path: string): string => withPlainFile(path, constants.O_RDONLY, (file) => readFileSync(file, 'utf8'));
+export const readPlainFile = (path: string): string => withPlainFile(path, constants.O_RDONLY, (file) => readFileSync(file, 'utf8'));
 
 /** Overwrites in place, so that the file keeps its owner, needs no free space, and is never empty for a concurrent reader. */
 export function overwrite(path: string, text: string): void {
@@ -148,20 +148,20 @@ export function overwrite(path: string, text: string): void {
 }
 
 /** A file system needs some space for metadata, so the last of it is allocated in decreasing chunks. */
-async function fill(path: string, leaveBytes: number, machine: Machine): Promise<void> {
+async function fill(path: string, leaveBytes: number, machine: HostRuntime): Promise<void> {
   foldersOfFills.set(path, openSync(dirname(path), constants.O_RDONLY | constants.O_DIRECTORY));
   const file = openSync(path, 'wx', 0o600);
   const opened = `/proc/${process.pid}/fd/${file}`;
   try {
-    let pieceBytes = Number.POSITIVE_INFINITY;
+    let chunkBytes = Number.POSITIVE_INFINITY;
     for (let round = 0; round < FILLS_MAX && !machine.signal?.aborted; round++) {
       const { bavail, bsize } = statfsSync(opened);
-      pieceBytes = Math.floor(Math.min(pieceBytes, bavail * bsize - leaveBytes));
-      if (pieceBytes < bsize) return;
-      const run = ['fallocate', '-o', String(fstatSync(file).size), '-l', String(pieceBytes), opened];
-      await succeed({ run }, { ...machine, environment: { ...machine.environment, LC_ALL: 'C' } }).catch((error: Error) => {
+      chunkBytes = Math.floor(Math.min(chunkBytes, bavail * bsize - leaveBytes));
+      if (chunkBytes < bsize) return;
+      const run = ['fallocate', '-o', String(fstatSync(file).size), '-l', String(chunkBytes), opened];
+      await runOrThrow({ run }, { ...machine, environment: { ...machine.environment, LC_ALL: 'C' } }).catch((error: Error) => {
         if (!error.message.includes('No space left')) throw error;
-        pieceBytes /= 2;
+        chunkBytes /= 2;
       });
     }
   } finally {
@@ -170,8 +170,8 @@ async function fill(path: string, leaveBytes: number, machine: Machine): Promise
 }
 
 function pidsUnder({ of, kin, sinceTicks, soft }: FileLimit): number[] {
-  const isKin = matcherOf(kin);
+  const isRelated = matcherOf(kin);
   const isHeir = (pid: number): boolean =>
-    Number(processOf(pid).startTicks) > sinceTicks && (isKin(pid) || (isRunning(of) && lineageOf(pid).includes(of.pid)));
+    Number(processOf(pid).startTicks) > sinceTicks && (isRelated(pid) || (isRunning(of) && ancestryOf(pid).includes(of.pid)));
   return allPids().filter((pid) => softFileLimitOf(pid) === soft && (pid === of.pid ? isRunning(of) : isHeir(pid)));
 }

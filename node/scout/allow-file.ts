@@ -6,16 +6,16 @@
 import { readFileSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { z } from 'zod';
-import { numberIn } from '../../scenarios/coerce.ts';
+import { parseLenientNumber } from '../../scenarios/coerce.ts';
 import { pathAsWritten, withSchemaKeys } from '../../scenarios/key-aliases.ts';
 import { keyText } from '../../scenarios/problems.ts';
-import { type Finding, findingsOf } from '../../scenarios/shape-problems.ts';
-import { readSource, SCENARIO_BYTES_MAX } from '../../scenarios/source-map.ts';
+import { findingsOf, type ScenarioFinding } from '../../scenarios/shape-problems.ts';
+import { parseYamlSource, SCENARIO_BYTES_MAX } from '../../scenarios/source-map.ts';
 import { decodeText } from '../base/decode-text.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
 import { suggestion } from '../base/suggest.ts';
-import { durationShape, nameShape, absolutePathShape as path, regexShape } from '../plan/option-shapes.ts';
-import { parseSelector } from './meters/exposition.ts';
+import { durationSchema, nameSchema, absolutePathSchema as path, regexSchema } from '../plan/option-shapes.ts';
+import { parsePrometheusSelector } from './meters/exposition.ts';
 
 /** Maximum entries per map, because the names become metric tags. */
 const NAMES_MAX = 32;
@@ -27,17 +27,17 @@ const program = z.array(text).min(1);
 /** A key whose lines are all commented out is null. */
 const orEmpty = <Shape extends z.ZodType>(shape: Shape) => shape.nullish().transform((given) => given ?? shape.parse({}));
 const named = <Shape extends z.ZodType>(shape: Shape) =>
-  orEmpty(z.record(nameShape, shape).refine((map) => Object.keys(map).length <= NAMES_MAX, `at most ${NAMES_MAX} names`));
+  orEmpty(z.record(nameSchema, shape).refine((map) => Object.keys(map).length <= NAMES_MAX, `at most ${NAMES_MAX} names`));
 const someOrAll = <Shape extends z.ZodType>(shape: Shape) =>
   z
     .union([z.literal('all'), z.array(shape)])
     .nullish()
     .transform((given) => given ?? []);
 
-const processShape = z
+const processSchema = z
   .strictObject({
     comm: z.string().min(1).optional(),
-    pattern: regexShape.min(1).optional(),
+    pattern: regexSchema.min(1).optional(),
     pidFile: path.optional(),
     unit: z
       .string()
@@ -55,7 +55,7 @@ const processShape = z
   })
   .refine((given) => FINDERS.filter((key) => given[key] !== undefined).length === 1, `needs exactly one of ${FINDERS.join(', ')}`);
 
-const portsShape = text
+const portsSchema = text
   .refine((given) => /^\d+(-\d+)?$/.test(given), { error: 'expected a port or a range such as 10000-20000', abort: true })
   .transform((given) => ({ from: Number.parseInt(given, 10), to: Number(given.split('-').at(-1)) }))
   .refine(({ from, to }) => from >= 1 && from <= to && to <= 65_535, 'ports must be from 1 to 65535, with the lower one first');
@@ -66,56 +66,58 @@ function isPeer(given: string): boolean {
   return Number(bits ?? 0) <= (isIP(address) === 4 ? 32 : 128);
 }
 
-const labelsShape = named(text.pipe(z.string().min(1).max(64)));
-const peerShape = z.union([
+const labelsSchema = named(text.pipe(z.string().min(1).max(64)));
+const peerSchema = z.union([
   z.string().refine(isPeer, 'expected an address, a network such as 10.0.0.0/8, or a host name'),
-  z.record(nameShape, text),
+  z.record(nameSchema, text),
 ]);
 
-const selectorShape = z.string().transform((given, { issues }) => {
-  const selector = parseSelector(given);
+const selectorSchema = z.string().transform((given, { issues }) => {
+  const selector = parsePrometheusSelector(given);
   if (selector === null) issues.push({ code: 'custom', input: given, message: 'expected NAME or NAME{label="value",other!="value"}' });
   return selector ?? z.NEVER;
 });
 
-const exporterShape = z.strictObject({
+const exporterSchema = z.strictObject({
   url: z.url({ protocol: /^https?$/, error: 'expected an address such as http://127.0.0.1:9100/metrics' }),
-  series: named(selectorShape).refine(
+  series: named(selectorSchema).refine(
     (series) => Object.keys(series).length > 0,
     'list the series to collect, such as { calls: mixer_calls }',
   ),
-  every: durationShape.prefault('1s'),
+  every: durationSchema.prefault('1s'),
 });
 
-const watchShape = z.strictObject({
-  exporters: named(exporterShape),
-  logs: named(z.strictObject({ file: path, match: regexShape })),
+const watchSchema = z.strictObject({
+  exporters: named(exporterSchema),
+  logs: named(z.strictObject({ file: path, match: regexSchema })),
 });
 
-const allowShape = z.strictObject({
-  faults: someOrAll(nameShape),
-  processes: someOrAll(nameShape),
-  ports: someOrAll(portsShape),
-  peers: someOrAll(peerShape),
+const allowSchema = z.strictObject({
+  faults: someOrAll(nameSchema),
+  processes: someOrAll(nameSchema),
+  ports: someOrAll(portsSchema),
+  peers: someOrAll(peerSchema),
   paths: z.array(path).default([]),
   commands: named(z.strictObject({ run: program, undo: program, healed: program.optional() })),
   /** In milliseconds. */
-  longest: durationShape.prefault('5m'),
-  atOnce: z.preprocess((given) => (typeof given === 'string' ? (numberIn(given) ?? given) : given), z.int().min(1).max(16)).default(1),
+  longest: durationSchema.prefault('5m'),
+  atOnce: z
+    .preprocess((given) => (typeof given === 'string' ? (parseLenientNumber(given) ?? given) : given), z.int().min(1).max(16))
+    .default(1),
 });
 
-const fileShape = z.strictObject({
-  labels: labelsShape,
-  processes: named(processShape),
-  watch: orEmpty(watchShape),
-  allow: orEmpty(allowShape),
+const fileSchema = z.strictObject({
+  labels: labelsSchema,
+  processes: named(processSchema),
+  watch: orEmpty(watchSchema),
+  allow: orEmpty(allowSchema),
 });
 
-export type ScoutFile = z.output<typeof fileShape>;
-export type NamedProcess = z.output<typeof processShape>;
+export type ScoutFile = z.output<typeof fileSchema>;
+export type NamedProcess = z.output<typeof processSchema>;
 
 /** The configuration of a scout without a file, which only monitors. */
-export const ONLY_WATCHING: ScoutFile = fileShape.parse({});
+export const MONITOR_ONLY: ScoutFile = fileSchema.parse({});
 
 /** `types` lists the existing fault types, so that a misspelled one is reported immediately. */
 export function readScoutFile(file: string, types?: readonly string[]): Result<ScoutFile> {
@@ -135,23 +137,23 @@ export function readScoutFile(file: string, types?: readonly string[]): Result<S
 }
 
 export function parseScoutFile(written: string, file: string, types?: readonly string[]): Result<ScoutFile> {
-  const source = readSource(written, file);
+  const source = parseYamlSource(written, file);
   if (!source.ok) return source;
-  const { value: root, problems, placeOf } = source.value;
-  const duplicates: Finding[] = [];
-  const value = withSchemaKeys(fileShape, root, [], duplicates);
-  const parsed = fileShape.safeParse(value ?? {});
+  const { value: root, problems, positionOf } = source.value;
+  const duplicates: ScenarioFinding[] = [];
+  const value = withSchemaKeys(fileSchema, root, [], duplicates);
+  const parsed = fileSchema.safeParse(value ?? {});
   const findings = parsed.success
     ? [...unknownNames(parsed.data, 'processes', Object.keys(parsed.data.processes)), ...unknownNames(parsed.data, 'faults', types)]
-    : findingsOf(parsed.error.issues, fileShape, value, []);
+    : findingsOf(parsed.error.issues, fileSchema, value, []);
   const placed = [...duplicates, ...findings].map(({ path: found, part, ...finding }) => {
     const at = pathAsWritten(root, found);
-    return { ...finding, file, key: keyText(at), ...placeOf(at, part) };
+    return { ...finding, file, key: keyText(at), ...positionOf(at, part) };
   });
   return parsed.success && problems.length + placed.length === 0 ? ok(parsed.data) : fail(...problems, ...placed);
 }
 
-function unknownNames({ allow }: ScoutFile, key: 'faults' | 'processes', known: readonly string[] | undefined): Finding[] {
+function unknownNames({ allow }: ScoutFile, key: 'faults' | 'processes', known: readonly string[] | undefined): ScenarioFinding[] {
   const names = allow[key];
   if (names === 'all' || known === undefined) return [];
   return names

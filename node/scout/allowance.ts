@@ -5,7 +5,7 @@
 import { BlockList, isIP } from 'node:net';
 import { posix } from 'node:path';
 import { formatDuration } from '../base/duration.ts';
-import type { FaultType, Reach } from '../faults/fault.ts';
+import type { FaultScope, FaultType } from '../faults/fault.ts';
 import { type Fault, hasLabels, type Labels } from '../plan/fault-types.ts';
 import type { ScoutFile } from './allow-file.ts';
 
@@ -16,7 +16,7 @@ const deniedAll = (key: 'ports' | 'peers'): string =>
   `scout.yaml does not allow all ${key}: list specific ones in the fault, or set allow.${key} to all`;
 
 /** Returns why the fault is denied, with a hint, or null if it is allowed. */
-export function refusalOf(file: ScoutFile, fault: Fault, type: FaultType): string | null {
+export function policyViolationOf(file: ScoutFile, fault: Fault, type: FaultType): string | null {
   const { allow } = file;
   if (type.actor !== 'scout') return `${type.type} is not a fault that scouts apply`;
   if (allow.faults.length === 0) return `this scout only monitors: start it with --allow scout.yaml, and add ${type.type} to allow.faults`;
@@ -26,37 +26,37 @@ export function refusalOf(file: ScoutFile, fault: Fault, type: FaultType): strin
   const options = type.options.safeParse(fault.options);
   if (!options.success)
     return `this scout does not support the options of ${type.type}: install the same version of quilt-swarm as on the swarm`;
-  const reach = type.reach(options.data);
-  const refusals = [
-    ...ofProcesses(file, reach),
-    ...ofPorts(allow, reach),
-    ...ofPeers(allow, reach),
-    ...(reach.paths ?? []).filter((path) => !isBelowAny(path, allow.paths)).map((path) => denied(`the path ${path}`, 'paths')),
-    ...(reach.commands ?? [])
+  const scope = type.scope(options.data);
+  const violations = [
+    ...ofProcesses(file, scope),
+    ...ofPorts(allow, scope),
+    ...ofPeers(allow, scope),
+    ...(scope.paths ?? []).filter((path) => !isBelowAny(path, allow.paths)).map((path) => denied(`the path ${path}`, 'paths')),
+    ...(scope.commands ?? [])
       .filter((name) => !Object.hasOwn(allow.commands, name))
       .map((name) => denied(`the command ${name}`, 'commands')),
   ];
-  return refusals.length === 0 ? null : refusals.join('; ');
+  return violations.length === 0 ? null : violations.join('; ');
 }
 
 export const isBelowAny = (path: string, folders: readonly string[]): boolean =>
   folders.some((folder) => posix.join(path, '/').startsWith(posix.join(folder, '/')));
 
-function ofProcesses({ processes: known, allow }: ScoutFile, { processes = [] }: Reach): string[] {
+function ofProcesses({ processes: known, allow }: ScoutFile, { processes = [] }: FaultScope): string[] {
   return processes.flatMap((name) => {
     if (!Object.hasOwn(known, name)) return [`scout.yaml does not define the process ${name}: add it to processes and to allow.processes`];
     return allow.processes === 'all' || allow.processes.includes(name) ? [] : [denied(`the process ${name}`, 'processes')];
   });
 }
 
-function ofPorts({ ports: allowed }: Allow, { ports = [] }: Reach): string[] {
+function ofPorts({ ports: allowed }: Allow, { ports = [] }: FaultScope): string[] {
   if (allowed === 'all') return [];
   if (ports === 'all') return [deniedAll('ports')];
   const others = ports.filter((port) => !allowed.some(({ from, to }) => port >= from && port <= to));
   return others.length === 0 ? [] : [denied(`port ${others.slice(0, 8).join(', ')}${others.length > 8 ? ', ...' : ''}`, 'ports')];
 }
 
-function ofPeers({ peers: allowed }: Allow, { peers = [] }: Reach): string[] {
+function ofPeers({ peers: allowed }: Allow, { peers = [] }: FaultScope): string[] {
   if (allowed === 'all') return [];
   if (peers === 'all') return [deniedAll('peers')];
   return peers

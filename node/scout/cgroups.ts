@@ -5,9 +5,9 @@
 import { accessSync, constants } from 'node:fs';
 import { join, relative } from 'node:path';
 import { ok, type Result } from '../base/errors.ts';
-import type { Appetite, Change, HostContext } from '../faults/fault.ts';
-import { textOf } from './processes.ts';
-import { refuse, victimOf } from './victims.ts';
+import type { HogLoad, HostChange, HostFaultContext } from '../faults/fault.ts';
+import { readTextOrEmpty } from './processes.ts';
+import { faultRejection, targetProcessesOf } from './victims.ts';
 
 export interface Cgroup {
   readonly version: 1 | 2;
@@ -31,7 +31,7 @@ export function cgroupIn(memberships: string, mountinfo: string, controller: str
 }
 
 export const cgroupOf = (pid: number, controller: string): Cgroup | null =>
-  cgroupIn(textOf(`/proc/${pid}/cgroup`), textOf('/proc/self/mountinfo'), controller);
+  cgroupIn(readTextOrEmpty(`/proc/${pid}/cgroup`), readTextOrEmpty('/proc/self/mountinfo'), controller);
 
 export function isWritable(path: string): boolean {
   try {
@@ -43,7 +43,7 @@ export function isWritable(path: string): boolean {
 }
 
 /** `within` names a process whose cgroup limits the hog shares. */
-export function hogChanges(hog: Appetite, within: string | undefined, context: HostContext): Result<Change[]> {
+export function hogChanges(hog: HogLoad, within: string | undefined, context: HostFaultContext): Result<HostChange[]> {
   const { tag } = context;
   const cgroups = within === undefined ? ok([]) : foldersOf(within, 'cores' in hog ? ['cpu', 'cpuacct', 'cpuset'] : ['memory'], context);
   if (!cgroups.ok) return cgroups;
@@ -51,16 +51,16 @@ export function hogChanges(hog: Appetite, within: string | undefined, context: H
   return ok([{ what, make: [{ hog, cgroups: cgroups.value }], undo: [{ endMarked: tag }], isGone: { noneMarked: tag } }]);
 }
 
-function foldersOf(name: string, controllers: readonly string[], context: HostContext): Result<string[]> {
-  const victim = victimOf(name, context);
+function foldersOf(name: string, controllers: readonly string[], context: HostFaultContext): Result<string[]> {
+  const victim = targetProcessesOf(name, context);
   if (!victim.ok) return victim;
   const folders = controllers.flatMap((controller) => {
     const cgroup = cgroupOf(victim.value.oldest.pid, controller);
     return cgroup === null || cgroup.path === '/' || cgroup.path === cgroupOf(process.pid, controller)?.path ? [] : [cgroup.folder];
   });
-  if (folders.length === 0) return refuse(`${name} has no dedicated ${controllers[0]} cgroup`, 'remove within');
+  if (folders.length === 0) return faultRejection(`${name} has no dedicated ${controllers[0]} cgroup`, 'remove within');
   const closed = folders.find((folder) => !isWritable(join(folder, 'cgroup.procs')));
   return closed === undefined
     ? ok([...new Set(folders)])
-    : refuse(`the scout has no permission to write to ${closed}`, 'start it as root, on the host itself');
+    : faultRejection(`the scout has no permission to write to ${closed}`, 'start it as root, on the host itself');
 }

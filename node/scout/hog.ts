@@ -7,18 +7,18 @@ import { pbkdf2 } from 'node:crypto';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { Action, Appetite } from '../faults/fault.ts';
+import type { HogLoad, HostAction } from '../faults/fault.ts';
 import { overwrite } from './actions.ts';
-import type { HostClock, Machine } from './machine.ts';
+import type { HostClock, HostRuntime } from './machine.ts';
 
 /** A few tens of milliseconds of work, which is the granularity of a load below 100%. */
 const ROUNDS = 50_000;
-const PIECE_BYTES = 1024 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 
 /** Returns a function that starts the load. */
 export async function prepareHog(
-  { hog, cgroups }: Extract<Action, { hog: unknown }>,
-  machine: Machine,
+  { hog, cgroups }: Extract<HostAction, { hog: unknown }>,
+  machine: HostRuntime,
   onEnd: () => void,
 ): Promise<() => void> {
   const env = { ...machine.environment, UV_THREADPOOL_SIZE: String('cores' in hog ? hog.cores : 1) };
@@ -40,18 +40,18 @@ export async function prepareHog(
   };
 }
 
-export async function beHog(appetite: Appetite, clock: HostClock): Promise<void> {
+export async function runHog(hogLoad: HogLoad, clock: HostClock): Promise<void> {
   const ending = new AbortController();
   const { signal } = ending;
   const ended = once(process.stdin, 'end').finally(() => ending.abort());
   process.stdout.write('ready\n');
   await Promise.race([once(process.stdin, 'data'), ended]);
-  const eating =
-    'cores' in appetite
-      ? Array.from({ length: appetite.cores }, () => burn(appetite.load, clock, signal))
-      : [leak(appetite.bytes, appetite.overMs, clock, signal)];
+  const tasks =
+    'cores' in hogLoad
+      ? Array.from({ length: hogLoad.cores }, () => burn(hogLoad.load, clock, signal))
+      : [leak(hogLoad.bytes, hogLoad.overMs, clock, signal)];
   // Keeps the leaked buffers referenced.
-  await Promise.all([...eating, ended]);
+  await Promise.all([...tasks, ended]);
 }
 
 /** Runs in Node's thread pool, where each core costs a thread stack rather than a JavaScript engine. */
@@ -65,11 +65,11 @@ async function burn(load: number, clock: HostClock, signal: AbortSignal): Promis
 
 async function leak(bytes: number, overMs: number, clock: HostClock, signal: AbortSignal): Promise<Buffer[]> {
   const fromMs = clock.nowMs();
-  const pieces: Buffer[] = [];
-  for (let taken = 0; taken < bytes && !signal.aborted; taken += PIECE_BYTES) {
+  const chunks: Buffer[] = [];
+  for (let taken = 0; taken < bytes && !signal.aborted; taken += CHUNK_BYTES) {
     await clock.until(fromMs + (overMs * taken) / bytes, signal);
     // Fill the buffer, because pages that were never written use no memory.
-    pieces.push(Buffer.alloc(Math.min(PIECE_BYTES, bytes - taken), 'leak'));
+    chunks.push(Buffer.alloc(Math.min(CHUNK_BYTES, bytes - taken), 'leak'));
   }
-  return pieces;
+  return chunks;
 }

@@ -20,39 +20,39 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Change } from '../faults/fault.ts';
-import { type FoundProcess, isRunning, processOf, textOf } from './processes.ts';
+import type { HostChange } from '../faults/fault.ts';
+import { type FoundProcess, isRunning, processOf, readTextOrEmpty } from './processes.ts';
 
 const VERSION = 1;
 /** tag.boot.pid.start.json, or .draft while it is being written. */
 const FILE_NAME = /^((?:quilt|run)_[0-9a-f]+)\.([0-9a-f-]*)\.(\d+)\.(\d*)\.(json|draft)$/;
-const NOBODY: FoundProcess = { pid: 0, startTicks: '' };
+const NO_OWNER: FoundProcess = { pid: 0, startTicks: '' };
 
-export interface Entry {
+export interface JournalEntry {
   readonly version: number;
   readonly bootId: string;
   /** Network namespace, such as `net:[4026531840]`. Each namespace counts as a separate host. */
   readonly network: string;
   readonly runId: string;
   readonly name: string;
-  readonly changes: readonly Change[];
+  readonly changes: readonly HostChange[];
 }
 
-export interface Page {
+export interface JournalRecord {
   readonly path: string;
   readonly tag: string;
   /** `claim`: a scout reserves the host for its run, including the time between faults. */
   readonly kind: 'fault' | 'claim' | 'draft';
   /** The owning process, or null if it has exited. */
-  readonly keeper: FoundProcess | null;
+  readonly owner: FoundProcess | null;
   /** Null if the file is corrupt, from another version, or not trusted. */
-  readonly entry: Entry | null;
+  readonly entry: JournalEntry | null;
 }
 
-export const bootId = (): string => textOf('/proc/sys/kernel/random/boot_id').trim();
-export const networkOf = (pid: number | 'self'): string => readlinkSync(`/proc/${pid}/ns/net`);
+export const bootId = (): string => readTextOrEmpty('/proc/sys/kernel/random/boot_id').trim();
+export const networkNamespaceOf = (pid: number | 'self'): string => readlinkSync(`/proc/${pid}/ns/net`);
 
-const isOnlyOurs = ({ uid, mode }: Stats): boolean => uid === process.geteuid?.() && (mode & 0o022) === 0;
+const isWritableOnlyByUs = ({ uid, mode }: Stats): boolean => uid === process.geteuid?.() && (mode & 0o022) === 0;
 const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT';
 
 function withOpen<Value>(path: string, use: (file: number) => Value): Value {
@@ -64,46 +64,46 @@ function withOpen<Value>(path: string, use: (file: number) => Value): Value {
   }
 }
 
-function entryIn(file: number): Entry | null {
-  const entry: Entry | null = isOnlyOurs(fstatSync(file)) ? JSON.parse(readFileSync(file, 'utf8')) : null;
+function entryIn(file: number): JournalEntry | null {
+  const entry: JournalEntry | null = isWritableOnlyByUs(fstatSync(file)) ? JSON.parse(readFileSync(file, 'utf8')) : null;
   return entry?.version === VERSION && Array.isArray(entry.changes) ? entry : null;
 }
 
 /** Methods throw file system errors. */
-export class Journal {
+export class FaultJournal {
   readonly folder: string;
 
   constructor(folder: string) {
     this.folder = folder;
   }
 
-  pages(): Page[] {
-    if (!this.#isThere()) return [];
-    const pages: Page[] = [];
+  records(): JournalRecord[] {
+    if (!this.#exists()) return [];
+    const records: JournalRecord[] = [];
     for (const name of readdirSync(this.folder)) {
       const [, tag, boot, pid, startTicks = '', ending] = FILE_NAME.exec(name) ?? [];
       if (tag === undefined) continue;
       const path = join(this.folder, name);
       const named = { pid: Number(pid), startTicks };
-      const keeper = boot === bootId() && isRunning(named) ? named : null;
+      const owner = boot === bootId() && isRunning(named) ? named : null;
       const kind = ending === 'draft' ? 'draft' : tag.startsWith('run') ? 'claim' : 'fault';
       try {
-        pages.push({ path, tag, kind, keeper, entry: withOpen(path, entryIn) });
+        records.push({ path, tag, kind, owner, entry: withOpen(path, entryIn) });
       } catch (error) {
         // Removed or renamed since the folder was listed.
-        if (isMissing(error) && !readdirSync(this.folder).includes(name)) return this.pages();
-        pages.push({ path, tag, kind, keeper, entry: null });
+        if (isMissing(error) && !readdirSync(this.folder).includes(name)) return this.records();
+        records.push({ path, tag, kind, owner, entry: null });
       }
     }
-    return pages;
+    return records;
   }
 
-  write(tag: string, keeper: FoundProcess, content: Pick<Entry, 'runId' | 'name' | 'changes'>): void {
-    if (!this.#isThere()) this.#makeFolder();
-    const entry: Entry = { version: VERSION, bootId: bootId(), network: networkOf('self'), ...content };
-    const draft = this.#pathOf(tag, keeper, 'draft');
+  write(tag: string, owner: FoundProcess, content: Pick<JournalEntry, 'runId' | 'name' | 'changes'>): void {
+    if (!this.#exists()) this.#makeFolder();
+    const entry: JournalEntry = { version: VERSION, bootId: bootId(), network: networkNamespaceOf('self'), ...content };
+    const draft = this.#pathOf(tag, owner, 'draft');
     writeFileSync(draft, `${JSON.stringify(entry, null, 2)}\n`, { mode: 0o600, flush: true });
-    renameSync(draft, this.#pathOf(tag, keeper));
+    renameSync(draft, this.#pathOf(tag, owner));
     withOpen(this.folder, fsyncSync);
   }
 
@@ -118,7 +118,7 @@ export class Journal {
   }
 
   /** Takes ownership of a record. Returns false if another process took it first. */
-  maybeTake({ path, tag }: Page): boolean {
+  tryTakeOver({ path, tag }: JournalRecord): boolean {
     try {
       renameSync(path, this.#pathOf(tag));
       return true;
@@ -129,8 +129,8 @@ export class Journal {
   }
 
   /** Releases a record that this process owns, so that another can retry it. */
-  leave(tag: string): void {
-    renameSync(this.#pathOf(tag), this.#pathOf(tag, NOBODY));
+  release(tag: string): void {
+    renameSync(this.#pathOf(tag), this.#pathOf(tag, NO_OWNER));
   }
 
   /** Removes a record that this process owns. */
@@ -147,9 +147,9 @@ export class Journal {
     return join(this.folder, `${tag}.begun`);
   }
 
-  #isThere(): boolean {
+  #exists(): boolean {
     const state = statSync(this.folder, { throwIfNoEntry: false });
-    if (state === undefined || (state.isDirectory() && isOnlyOurs(state))) return state !== undefined;
+    if (state === undefined || (state.isDirectory() && isWritableOnlyByUs(state))) return state !== undefined;
     throw new Error(
       `the journal ${this.folder} must be a folder that only this user can write to: fix it with chown and chmod 700, or set QUILT_JOURNAL`,
     );
@@ -157,7 +157,7 @@ export class Journal {
 
   #makeFolder(): void {
     const first = mkdirSync(this.folder, { recursive: true, mode: 0o700 });
-    if (this.#isThere() && first !== undefined)
+    if (this.#exists() && first !== undefined)
       for (let made = this.folder; made.startsWith(first); made = dirname(made)) withOpen(dirname(made), fsyncSync);
   }
 }

@@ -6,21 +6,21 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { HEALING_MS_MAX } from './leftovers.ts';
-import { type Machine, marked } from './machine.ts';
+import { type HostRuntime, withFaultTag } from './machine.ts';
 import { type FoundProcess, isStopped, processOf } from './processes.ts';
-import type { Order, Word } from './watchdog.ts';
+import type { WatchdogCommand, WatchdogMessage } from './watchdog.ts';
 
-export interface Leash {
+export interface WatchdogProcess {
   readonly watchdog: FoundProcess;
-  send(order: Order): void;
+  send(command: WatchdogCommand): void;
   /** Messages from the watchdog. The iterator ends when the process has exited. */
-  readonly words: AsyncIterable<Word>;
+  readonly messages: AsyncIterable<WatchdogMessage>;
 }
 
-const LOOK_EVERY_MS = 500;
+const CHECK_INTERVAL_MS = 500;
 
-export async function startWatchdog(tag: string, folder: string, liveUntilMs: number, machine: Machine): Promise<Leash> {
-  const { clock, environment, watchdogPath } = marked(machine, tag);
+export async function startWatchdog(tag: string, folder: string, liveUntilMs: number, machine: HostRuntime): Promise<WatchdogProcess> {
+  const { clock, environment, watchdogPath } = withFaultTag(machine, tag);
   // The watchdog does not inherit the scout's terminal or pipes, which may be closed or blocked when it must heal.
   const child = spawn(process.execPath, [watchdogPath, tag, folder, String(liveUntilMs)], {
     env: environment,
@@ -31,16 +31,16 @@ export async function startWatchdog(tag: string, folder: string, liveUntilMs: nu
   await once(child, 'spawn');
   const watchdog = processOf(child.pid ?? 0);
   let dueMs = liveUntilMs;
-  const look = (): void => {
+  const check = (): void => {
     if (clock.nowMs() > dueMs + HEALING_MS_MAX) child.kill('SIGKILL');
     else if (isStopped(watchdog)) child.kill('SIGCONT');
-    cancel = clock.at(clock.nowMs() + LOOK_EVERY_MS, look);
+    cancel = clock.at(clock.nowMs() + CHECK_INTERVAL_MS, check);
   };
-  let cancel = clock.at(clock.nowMs() + LOOK_EVERY_MS, look);
+  let cancel = clock.at(clock.nowMs() + CHECK_INTERVAL_MS, check);
   const ended = new Promise((resolve) => child.on('exit', resolve)).then(() => cancel());
   // The end of the message stream already signals that the process has exited.
   child.stdin.on('error', () => undefined);
-  async function* words(): AsyncIterable<Word> {
+  async function* messages(): AsyncIterable<WatchdogMessage> {
     try {
       for await (const line of createInterface({ input: child.stdout })) if (line.startsWith('{"is":')) yield JSON.parse(line);
     } finally {
@@ -50,10 +50,10 @@ export async function startWatchdog(tag: string, folder: string, liveUntilMs: nu
   }
   return {
     watchdog,
-    words: words(),
-    send(order) {
-      if ('heal' in order) dueMs = Math.min(dueMs, clock.nowMs());
-      child.stdin.write(`${JSON.stringify(order)}\n`);
+    messages: messages(),
+    send(command) {
+      if ('heal' in command) dueMs = Math.min(dueMs, clock.nowMs());
+      child.stdin.write(`${JSON.stringify(command)}\n`);
     },
   };
 }

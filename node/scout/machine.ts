@@ -3,8 +3,8 @@
 // program has exited, so that a change is never undone while it is still being applied.
 
 import { spawn } from 'node:child_process';
-import type { Host, Run } from '../faults/fault.ts';
-import { MARK } from './processes.ts';
+import type { HostCommand, HostProbe } from '../faults/fault.ts';
+import { FAULT_TAG_VARIABLE } from './processes.ts';
 
 /** A monotonic clock. A canceled timer does not keep the process alive. */
 export interface HostClock {
@@ -14,7 +14,7 @@ export interface HostClock {
   readonly until: (atMs: number, signal?: AbortSignal) => Promise<void>;
 }
 
-export interface Machine {
+export interface HostRuntime {
   readonly clock: HostClock;
   /** Environment for all started programs, without the swarm's secrets. */
   readonly environment: Readonly<Record<string, string | undefined>>;
@@ -30,38 +30,44 @@ const OUTPUT_LENGTH_MAX = 16 * 1024 * 1024;
 const LAST_OUTPUT_MS = 500;
 /** The exit code with which a shell reports SIGKILL. */
 const CODE_KILLED = 137;
-const LOOK_MS_FIRST = 5;
-const LOOK_MS_MAX = 250;
+const POLL_MS_FIRST = 5;
+const POLL_MS_MAX = 250;
 
-export const marked = (machine: Machine, tag: string): Machine => ({ ...machine, environment: { ...machine.environment, [MARK]: tag } });
+export const withFaultTag = (machine: HostRuntime, tag: string): HostRuntime => ({
+  ...machine,
+  environment: { ...machine.environment, [FAULT_TAG_VARIABLE]: tag },
+});
 
-export const hostOf = (machine: Machine): Host => ({ ask: (run) => runProgram(run, machine) });
+export const hostProbeOf = (machine: HostRuntime): HostProbe => ({ query: (run) => runProgram(run, machine) });
 
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
-export function runProgram({ run: [program = '', ...args], input }: Run, { clock, environment, signal }: Machine): ReturnType<Host['ask']> {
+export function runProgram(
+  { run: [program = '', ...args], input }: HostCommand,
+  { clock, environment, signal }: HostRuntime,
+): ReturnType<HostProbe['query']> {
   return new Promise((resolve) => {
     const child = spawn(program, args, { env: environment, cwd: '/', detached: true });
     const { pid } = child;
     child.on('error', ({ message }) => resolve({ code: null, out: '', err: message }));
     if (pid === undefined) return;
-    const said = { out: '', err: '' };
+    const output = { out: '', err: '' };
     const kill = (why: string): void => {
-      said.err = why;
+      output.err = why;
       try {
         process.kill(-pid, 'SIGKILL');
       } catch (error) {
-        said.err += `, and could not be killed: ${messageOf(error)}`;
+        output.err += `, and could not be killed: ${messageOf(error)}`;
       }
     };
     const abort = (): void => kill('it was interrupted');
-    const hear = (key: keyof typeof said) => (text: string) => {
-      if (said[key].length < OUTPUT_LENGTH_MAX) said[key] += text;
+    const collect = (key: keyof typeof output) => (text: string) => {
+      if (output[key].length < OUTPUT_LENGTH_MAX) output[key] += text;
     };
     let cancel = clock.at(clock.nowMs() + PROGRAM_MS_MAX, () => kill(`it did not finish within ${PROGRAM_MS_MAX / 1000} s`));
     signal?.addEventListener('abort', abort);
-    child.stdout.setEncoding('utf8').on('data', hear('out'));
-    child.stderr.setEncoding('utf8').on('data', hear('err'));
+    child.stdout.setEncoding('utf8').on('data', collect('out'));
+    child.stderr.setEncoding('utf8').on('data', collect('err'));
     // If a program does not read its input, its exit code reports the failure.
     child.stdin.on('error', () => undefined).end(input);
     child.on('exit', () => {
@@ -74,14 +80,14 @@ export function runProgram({ run: [program = '', ...args], input }: Run, { clock
     });
     child.on('close', (code) => {
       cancel();
-      resolve({ code: code ?? CODE_KILLED, ...said });
+      resolve({ code: code ?? CODE_KILLED, ...output });
     });
   });
 }
 
-export async function comesTrue(clock: HostClock, withinMs: number, holds: () => boolean | Promise<boolean>): Promise<boolean> {
+export async function pollUntil(clock: HostClock, withinMs: number, holds: () => boolean | Promise<boolean>): Promise<boolean> {
   const endMs = clock.nowMs() + withinMs;
-  for (let stepMs = LOOK_MS_FIRST; !(await holds()); stepMs = Math.min(LOOK_MS_MAX, 2 * stepMs)) {
+  for (let stepMs = POLL_MS_FIRST; !(await holds()); stepMs = Math.min(POLL_MS_MAX, 2 * stepMs)) {
     if (clock.nowMs() >= endMs) return false;
     await clock.until(clock.nowMs() + stepMs);
   }

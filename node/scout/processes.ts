@@ -6,7 +6,7 @@ import { lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { startTicksOf } from '../programs/process-facts.ts';
 
 /** Exactly one of these fields is set. */
-export interface Finder {
+export interface ProcessFinder {
   readonly comm?: string | undefined;
   /** A regular expression, matched against the command line with its arguments joined by spaces. */
   readonly pattern?: string | undefined;
@@ -22,7 +22,7 @@ export interface FoundProcess {
 }
 
 /** Environment variable that holds a fault's tag in its watchdog and in every process started to apply the fault. */
-export const MARK = 'QUILT_FAULT';
+export const FAULT_TAG_VARIABLE = 'QUILT_FAULT';
 
 /** The kernel truncates process names to this length. */
 const COMM_LENGTH_MAX = 15;
@@ -31,7 +31,7 @@ const MS_PER_TICK = 10;
 const PID_FILE_SLACK_MS = 5000;
 
 /** Returns '' if the file cannot be read, because a process can exit at any time. */
-export function textOf(path: string): string {
+export function readTextOrEmpty(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch {
@@ -45,14 +45,15 @@ export const processOf = (pid: number): FoundProcess => ({ pid, startTicks: star
 
 /** Returns one field of /proc/PID/status. */
 export const statusOf = (pid: number, field: string): string =>
-  new RegExp(`^${field}:\\s*(.*)$`, 'm').exec(textOf(`/proc/${pid}/status`))?.[1] ?? '';
+  new RegExp(`^${field}:\\s*(.*)$`, 'm').exec(readTextOrEmpty(`/proc/${pid}/status`))?.[1] ?? '';
 
 export const isStopped = (found: FoundProcess): boolean => isRunning(found) && statusOf(found.pid, 'State').startsWith('T');
 
-export const softFileLimitOf = (pid: number): number => Number(/^Max open files\s+(\d+)/m.exec(textOf(`/proc/${pid}/limits`))?.[1]);
+export const softFileLimitOf = (pid: number): number =>
+  Number(/^Max open files\s+(\d+)/m.exec(readTextOrEmpty(`/proc/${pid}/limits`))?.[1]);
 
 /** Returns false if the process has exited. Throws if we lack permission to signal it. */
-export function maybeSignal(found: FoundProcess, signal: NodeJS.Signals | 0): boolean {
+export function trySignal(found: FoundProcess, signal: NodeJS.Signals | 0): boolean {
   try {
     return found.pid > 1 && isRunning(found) && process.kill(found.pid, signal);
   } catch (error) {
@@ -63,7 +64,7 @@ export function maybeSignal(found: FoundProcess, signal: NodeJS.Signals | 0): bo
 
 /** Returns a variable from the initial environment of a process. */
 export const variableOf = (pid: number, name: string): string | undefined =>
-  textOf(`/proc/${pid}/environ`)
+  readTextOrEmpty(`/proc/${pid}/environ`)
     .split('\0')
     .find((each) => each.startsWith(`${name}=`))
     ?.slice(name.length + 1);
@@ -74,37 +75,37 @@ export const allPids = (): number[] => (process.platform === 'linux' ? readdirSy
  * Returns the matching processes, oldest first. It reads one file per process on the host, so frequent callers should
  * cache the result and check it with `isRunning`.
  */
-export function findProcesses(finder: Finder): FoundProcess[] {
+export function findProcesses(finder: ProcessFinder): FoundProcess[] {
   return (finder.pidFile === undefined ? allPids().filter(matcherOf(finder)) : pidsInFile(finder.pidFile).flatMap(withWorkers))
-    .filter((pid) => pid !== process.pid && statusOf(pid, 'VmSize') !== '' && !variableOf(pid, MARK))
+    .filter((pid) => pid !== process.pid && statusOf(pid, 'VmSize') !== '' && !variableOf(pid, FAULT_TAG_VARIABLE))
     .map(processOf)
     .filter(({ startTicks }) => startTicks !== '')
     .sort((one, other) => Number(one.startTicks) - Number(other.startTicks));
 }
 
-export const findMarked = (mark: string): FoundProcess[] =>
+export const findByFaultTag = (tag: string): FoundProcess[] =>
   allPids()
-    .filter((pid) => pid !== process.pid && variableOf(pid, MARK) === mark)
+    .filter((pid) => pid !== process.pid && variableOf(pid, FAULT_TAG_VARIABLE) === tag)
     .map(processOf);
 
 /** Returns the process and its ancestors, up to PID 1. */
-export function lineageOf(first: number): number[] {
+export function ancestryOf(first: number): number[] {
   const pids: number[] = [];
   for (let pid = first; pid > 1; pid = Number(statusOf(pid, 'PPid'))) pids.push(pid);
   return [...pids, 1];
 }
 
-export function matcherOf({ comm, pattern, unit, cgroup }: Finder): (pid: number) => boolean {
-  if (comm !== undefined) return (pid) => textOf(`/proc/${pid}/comm`) === `${comm.slice(0, COMM_LENGTH_MAX)}\n`;
+export function matcherOf({ comm, pattern, unit, cgroup }: ProcessFinder): (pid: number) => boolean {
+  if (comm !== undefined) return (pid) => readTextOrEmpty(`/proc/${pid}/comm`) === `${comm.slice(0, COMM_LENGTH_MAX)}\n`;
   if (pattern !== undefined) {
     const expression = new RegExp(pattern);
-    return (pid) => expression.test(textOf(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').trimEnd());
+    return (pid) => expression.test(readTextOrEmpty(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').trimEnd());
   }
   if (unit !== undefined) {
-    const ofInit = textOf('/proc/1/cgroup');
-    return (pid) => isInUnit(textOf(`/proc/${pid}/cgroup`), unit, ofInit);
+    const ofInit = readTextOrEmpty('/proc/1/cgroup');
+    return (pid) => isInUnit(readTextOrEmpty(`/proc/${pid}/cgroup`), unit, ofInit);
   }
-  return (pid) => textOf(`/proc/${pid}/cgroup`).replaceAll('\n', '/\n').includes(`:${cgroup}/`);
+  return (pid) => readTextOrEmpty(`/proc/${pid}/cgroup`).replaceAll('\n', '/\n').includes(`:${cgroup}/`);
 }
 
 /**
@@ -125,9 +126,9 @@ export function isInUnit(memberships: string, unit: string, ofInit: string): boo
  * excluded.
  */
 function withWorkers(master: number): number[] {
-  if (lineageOf(process.pid).includes(master)) return [master];
-  const hasItsName = matcherOf({ comm: textOf(`/proc/${master}/comm`).slice(0, -1) });
-  return [master, ...allPids().filter((pid) => pid !== master && hasItsName(pid) && lineageOf(pid).includes(master))];
+  if (ancestryOf(process.pid).includes(master)) return [master];
+  const hasItsName = matcherOf({ comm: readTextOrEmpty(`/proc/${master}/comm`).slice(0, -1) });
+  return [master, ...allPids().filter((pid) => pid !== master && hasItsName(pid) && ancestryOf(pid).includes(master))];
 }
 
 /**
@@ -138,11 +139,11 @@ function withWorkers(master: number): number[] {
 function pidsInFile(path: string): number[] {
   try {
     const file = statSync(path);
-    const pid = file.isFile() ? Number.parseInt(textOf(path), 10) : 0;
-    const bootMs = 1000 * Number(/^btime (\d+)/m.exec(textOf('/proc/stat'))?.[1]);
+    const pid = file.isFile() ? Number.parseInt(readTextOrEmpty(path), 10) : 0;
+    const bootMs = 1000 * Number(/^btime (\d+)/m.exec(readTextOrEmpty('/proc/stat'))?.[1]);
     const isStale = file.mtimeMs + PID_FILE_SLACK_MS < bootMs + Number(startTicksOf(pid)) * MS_PER_TICK;
-    const way = path.split('/').map((_, index, parts) => lstatSync(parts.slice(0, index + 1).join('/') || '/'));
-    const isOwn = [file, ...way.filter((step) => step.isSymbolicLink())].every(
+    const pathSteps = path.split('/').map((_, index, parts) => lstatSync(parts.slice(0, index + 1).join('/') || '/'));
+    const isOwn = [file, ...pathSteps.filter((step) => step.isSymbolicLink())].every(
       ({ uid }) => uid === 0 || uid === Number.parseInt(statusOf(pid, 'Uid'), 10),
     );
     return pid > 0 && isOwn && !isStale ? [pid] : [];

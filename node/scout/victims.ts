@@ -5,13 +5,13 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { assert } from '../base/assert.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
-import type { Change, Host, HostContext } from '../faults/fault.ts';
+import type { HostChange, HostFaultContext, HostProbe } from '../faults/fault.ts';
 import type { NamedProcess } from './allow-file.ts';
 import { isBelowAny } from './allowance.ts';
-import { type FoundProcess, findProcesses, lineageOf, matcherOf, maybeSignal } from './processes.ts';
-import { whyNotDown } from './units.ts';
+import { ancestryOf, type FoundProcess, findProcesses, matcherOf, trySignal } from './processes.ts';
+import { unitStopBlocker } from './units.ts';
 
-export interface Victim {
+export interface TargetProcesses {
   readonly named: NamedProcess;
   readonly oldest: FoundProcess;
   readonly all: readonly FoundProcess[];
@@ -24,39 +24,43 @@ const PROCESSES_MAX = 512;
 /** systemd reports a simple service as active as soon as it has forked, even if it fails immediately. */
 const UNIT_STARTING_MS = 500;
 
-export const refuse = (message: string, hint: string) => fail({ code: 'QUILT_FAULT_REFUSED', message, hint });
+export const faultRejection = (message: string, hint: string) => fail({ code: 'QUILT_FAULT_REFUSED', message, hint });
 
-export const lacksNothing = async (): Promise<null> => null;
+export const noPrerequisites = async (): Promise<null> => null;
 
-export async function lacksUtility(host: Host, program: string): Promise<string | null> {
-  return (await host.ask({ run: [program, '--version'] })).code === null ? `${program} is missing: install util-linux` : null;
+export async function missingUtility(host: HostProbe, program: string): Promise<string | null> {
+  return (await host.query({ run: [program, '--version'] })).code === null ? `${program} is missing: install util-linux` : null;
 }
 
-export function victimOf(name: string, { file }: HostContext): Result<Victim> {
+export function targetProcessesOf(name: string, { file }: HostFaultContext): Result<TargetProcesses> {
   const named = file.processes[name];
   assert(named !== undefined, 'the process was checked against scout.yaml');
-  const narrow = `check processes.${name} in scout.yaml`;
+  const hint = `check processes.${name} in scout.yaml`;
   if ((named.unit ?? named.cgroup) !== undefined && matcherOf(named)(process.pid))
-    return refuse(`the scout itself is part of ${name}`, narrow);
-  const spared = lineageOf(process.pid);
+    return faultRejection(`the scout itself is part of ${name}`, hint);
+  const protectedPids = ancestryOf(process.pid);
   const found = findProcesses(named);
-  const all = found.filter(({ pid }) => !spared.includes(pid));
+  const all = found.filter(({ pid }) => !protectedPids.includes(pid));
   const [oldest] = all;
   if (oldest === undefined)
-    return refuse(found.length === 0 ? `${name} is not running` : `${name} is process 1 or an ancestor of the scout`, narrow);
-  if (all.length > PROCESSES_MAX) return refuse(`${name} matches ${all.length} processes, but the limit is ${PROCESSES_MAX}`, narrow);
+    return faultRejection(found.length === 0 ? `${name} is not running` : `${name} is process 1 or an ancestor of the scout`, hint);
+  if (all.length > PROCESSES_MAX) return faultRejection(`${name} matches ${all.length} processes, but the limit is ${PROCESSES_MAX}`, hint);
   try {
-    for (const each of all) maybeSignal(each, 0);
+    for (const each of all) trySignal(each, 0);
   } catch {
-    return refuse(`${name} belongs to another user`, 'start the scout as that user, or as root');
+    return faultRejection(`${name} belongs to another user`, 'start the scout as that user, or as root');
   }
   return ok({ named, oldest, all, what: `${name} (process ${oldest.pid}${all.length === 1 ? '' : ` and ${all.length - 1} more`})` });
 }
 
-export async function downAndUp(name: string, signal: 'SIGTERM' | 'SIGKILL', context: HostContext): Promise<Result<Change[]>> {
-  const victim = victimOf(name, context);
-  if (!victim.ok) return victim;
-  const { named, all, what } = victim.value;
+export async function restartChanges(
+  name: string,
+  signal: 'SIGTERM' | 'SIGKILL',
+  context: HostFaultContext,
+): Promise<Result<HostChange[]>> {
+  const target = targetProcessesOf(name, context);
+  if (!target.ok) return target;
+  const { named, all, what } = target.value;
   const { unit, start } = named;
   const common = { what, holds: `the process ${name}`, isSlow: true, isAlwaysUndone: true };
   if (start !== undefined)
@@ -64,13 +68,16 @@ export async function downAndUp(name: string, signal: 'SIGTERM' | 'SIGKILL', con
       { ...common, make: [{ signal, to: all }], undo: [{ start, after: all, unless: named }], isGone: { runs: named, after: all } },
     ]);
   if (unit === undefined)
-    return refuse(`there is no way to restart ${name}`, `give processes.${name} a start command in scout.yaml, or identify it by its unit`);
+    return faultRejection(
+      `there is no way to restart ${name}`,
+      `give processes.${name} a start command in scout.yaml, or identify it by its unit`,
+    );
   const systemctl = (...args: string[]) => ({ run: ['systemctl', '--no-ask-password', ...args, unit] });
   const isActive = systemctl('is-active');
-  if ((await context.host.ask(isActive)).code !== 0)
-    return refuse(`${unit} is not active according to systemd`, `see systemctl status ${unit}`);
-  const why = await whyNotDown(unit, signal, context.host);
-  if (why !== null) return refuse(why, 'use pause instead, or define a command with its undo in allow.commands');
+  if ((await context.host.query(isActive)).code !== 0)
+    return faultRejection(`${unit} is not active according to systemd`, `see systemctl status ${unit}`);
+  const why = await unitStopBlocker(unit, signal, context.host);
+  if (why !== null) return faultRejection(why, 'use pause instead, or define a command with its undo in allow.commands');
   // The kill also goes through systemd, because a user without permission for that could not restart the unit either.
   const make = signal === 'SIGKILL' ? systemctl('kill', '--signal=KILL') : systemctl('stop', '--no-block');
   // After repeated crashes, systemd refuses to start a unit until reset-failed. The change outlives a reboot, because
@@ -88,11 +95,12 @@ export async function downAndUp(name: string, signal: 'SIGTERM' | 'SIGKILL', con
 }
 
 /** Resolves symbolic links, which might lead outside the allowed paths. */
-export function realFolderOf(path: string, { file }: HostContext): Result<string> {
-  if (!existsSync(path) || !statSync(path).isDirectory()) return refuse(`folder ${path} does not exist`, 'choose a folder on that disk');
+export function realFolderOf(path: string, { file }: HostFaultContext): Result<string> {
+  if (!existsSync(path) || !statSync(path).isDirectory())
+    return faultRejection(`folder ${path} does not exist`, 'choose a folder on that disk');
   const real = realpathSync(path);
   const allowed = file.allow.paths.filter((each) => existsSync(each)).map((each) => realpathSync(each));
   return isBelowAny(real, allowed)
     ? ok(real)
-    : refuse(`${path} resolves to ${real}, which scout.yaml does not allow`, 'add it to allow.paths');
+    : faultRejection(`${path} resolves to ${real}, which scout.yaml does not allow`, 'add it to allow.paths');
 }

@@ -4,45 +4,45 @@
 // packages.
 
 import { writeFileSync } from 'node:fs';
-import type { Action, Change } from '../faults/fault.ts';
-import type { Outcome } from '../goblin/types.ts';
-import { perform } from './actions.ts';
+import type { HostAction, HostChange } from '../faults/fault.ts';
+import type { FaultOutcome } from '../goblin/types.ts';
+import { performAction } from './actions.ts';
 import { prepareHog } from './hog.ts';
-import type { Journal } from './journal.ts';
-import { type Machine, marked, messageOf } from './machine.ts';
-import { isRunning, textOf } from './processes.ts';
-import { type Healing, undoAll } from './undo.ts';
+import type { FaultJournal } from './journal.ts';
+import { type HostRuntime, messageOf, withFaultTag } from './machine.ts';
+import { isRunning, readTextOrEmpty } from './processes.ts';
+import { type HealResult, undoAll } from './undo.ts';
 
 /**
  * One on-period of a fault, whose changes are already in the journal. Times are on the monotonic clock, which all
  * processes of a host share.
  */
-export interface Turn {
-  readonly changes: readonly Change[];
+export interface FaultCycle {
+  readonly changes: readonly HostChange[];
   readonly atMs: number;
   readonly forMs: number;
   readonly isLast: boolean;
 }
 
-export type Order = { readonly turn: Turn } | { readonly leaseUntilMs: number } | { readonly heal: string };
+export type WatchdogCommand = { readonly turn: FaultCycle } | { readonly leaseUntilMs: number } | { readonly heal: string };
 
-export type Ending = Exclude<Outcome, { is: 'applied' }>;
+export type FinalOutcome = Exclude<FaultOutcome, { is: 'applied' }>;
 
 /** `idle`: no changes are applied, and the watchdog is waiting for a cycle. */
-export type Word =
+export type WatchdogMessage =
   | { readonly is: 'idle' }
   | { readonly is: 'made'; readonly atMs: number }
-  | { readonly is: 'over'; readonly ending: Ending; readonly atMs: number };
+  | { readonly is: 'over'; readonly ending: FinalOutcome; readonly atMs: number };
 
 export interface WatchdogInit {
   readonly tag: string;
   readonly liveUntilMs: number;
-  readonly journal: Journal;
-  readonly machine: Machine;
-  readonly say: (word: Word) => void;
+  readonly journal: FaultJournal;
+  readonly machine: HostRuntime;
+  readonly send: (message: WatchdogMessage) => void;
 }
 
-const LEASE_LAPSED = "the scout's lease was not renewed";
+const LEASE_EXPIRED = "the scout's lease was not renewed";
 const OOM_SCORE = '/proc/self/oom_score_adj';
 
 /** Lowering the score needs a privilege that not every scout has. */
@@ -58,9 +58,9 @@ function maybeSetOomScore(score: string): boolean {
 export class Watchdog {
   readonly #init: WatchdogInit;
   readonly #ending = new AbortController();
-  #onTurn: (turn: Turn | null) => void = () => undefined;
+  #onCycle: (turn: FaultCycle | null) => void = () => undefined;
   #leaseUntilMs = 0;
-  #cancelLapse: () => void = () => undefined;
+  #cancelLeaseTimer: () => void = () => undefined;
   #wasMade = false;
   /** Why the fault ended early, or null if its time was up. */
   #why: string | null = null;
@@ -69,14 +69,14 @@ export class Watchdog {
     this.#init = init;
   }
 
-  hear(order: Order): void {
+  handleCommand(command: WatchdogCommand): void {
     const { clock } = this.#init.machine;
-    if ('turn' in order) this.#onTurn(order.turn);
-    else if ('heal' in order) this.end(order.heal);
+    if ('turn' in command) this.#onCycle(command.turn);
+    else if ('heal' in command) this.end(command.heal);
     else if (!this.#ending.signal.aborted) {
-      this.#leaseUntilMs = order.leaseUntilMs;
-      this.#cancelLapse();
-      this.#cancelLapse = clock.at(order.leaseUntilMs, () => this.end(LEASE_LAPSED));
+      this.#leaseUntilMs = command.leaseUntilMs;
+      this.#cancelLeaseTimer();
+      this.#cancelLeaseTimer = clock.at(command.leaseUntilMs, () => this.end(LEASE_EXPIRED));
     }
   }
 
@@ -84,41 +84,41 @@ export class Watchdog {
   end(why: string | null): void {
     if (this.#ending.signal.aborted) return;
     this.#why = why;
-    this.#cancelLapse();
+    this.#cancelLeaseTimer();
     this.#ending.abort();
-    this.#onTurn(null);
+    this.#onCycle(null);
   }
 
-  async keep(): Promise<void> {
-    const { tag, liveUntilMs, journal, machine, say } = this.#init;
+  async run(): Promise<void> {
+    const { tag, liveUntilMs, journal, machine, send } = this.#init;
     void machine.clock.until(liveUntilMs, this.#ending.signal).then(() => this.end("the watchdog's time to live expired"));
-    let healing: Healing = { is: 'healed' };
+    let healing: HealResult = { is: 'healed' };
     while (healing.is === 'healed' && !this.#ending.signal.aborted) {
       journal.setBegun(tag, false);
-      const turn = await new Promise<Turn | null>((resolve) => {
-        this.#onTurn = resolve;
-        say({ is: 'idle' });
+      const turn = await new Promise<FaultCycle | null>((resolve) => {
+        this.#onCycle = resolve;
+        send({ is: 'idle' });
       });
-      if (turn !== null) healing = await this.#play(turn);
+      if (turn !== null) healing = await this.#runCycle(turn);
     }
     if (healing.is === 'healed') journal.remove(tag);
     const why = this.#why;
-    const ending: Ending = healing.is === 'stuck' || why === null ? healing : { is: this.#wasMade ? 'healed' : 'refused', why };
-    say({ is: 'over', ending, atMs: machine.clock.nowMs() });
+    const ending: FinalOutcome = healing.is === 'stuck' || why === null ? healing : { is: this.#wasMade ? 'healed' : 'refused', why };
+    send({ is: 'over', ending, atMs: machine.clock.nowMs() });
   }
 
-  async #play({ changes, atMs, forMs, isLast }: Turn): Promise<Healing> {
-    const { tag, journal, machine, say } = this.#init;
+  async #runCycle({ changes, atMs, forMs, isLast }: FaultCycle): Promise<HealResult> {
+    const { tag, journal, machine, send } = this.#init;
     const { clock } = machine;
     const { signal } = this.#ending;
-    const begun: Change[] = [];
+    const begun: HostChange[] = [];
     try {
       const prepared = await Promise.all(
         changes.map(async (change) => ({ change, steps: await Promise.all(change.make.map((action) => this.#prepare(action))) })),
       );
       await clock.until(atMs, signal);
       const fromMs = clock.nowMs();
-      if (fromMs >= this.#leaseUntilMs) this.end(LEASE_LAPSED);
+      if (fromMs >= this.#leaseUntilMs) this.end(LEASE_EXPIRED);
       signal.throwIfAborted();
       journal.setBegun(tag, true);
       for (const { change, steps } of prepared) {
@@ -131,7 +131,7 @@ export class Watchdog {
       }
       if (begun.length === 0) throw new Error('all target processes have already exited');
       this.#wasMade = true;
-      say({ is: 'made', atMs: clock.nowMs() });
+      send({ is: 'made', atMs: clock.nowMs() });
       await this.#hold(fromMs + forMs);
       if (isLast) this.end(null);
     } catch (error) {
@@ -140,17 +140,17 @@ export class Watchdog {
     return undoAll(begun, machine);
   }
 
-  async #prepare(action: Action): Promise<() => void | Promise<void>> {
-    const machine = { ...marked(this.#init.machine, this.#init.tag), signal: this.#ending.signal };
+  async #prepare(action: HostAction): Promise<() => void | Promise<void>> {
+    const machine = { ...withFaultTag(this.#init.machine, this.#init.tag), signal: this.#ending.signal };
     if ('hog' in action) return prepareHog(action, machine, () => this.end('the hog process was killed, possibly by the OOM killer'));
-    return () => perform(action, machine);
+    return () => performAction(action, machine);
   }
 
   /** The watchdog is exempt from the OOM killer only while it starts nothing, because a restarted service would inherit the exemption. */
   async #hold(untilMs: number): Promise<void> {
-    const score = textOf(OOM_SCORE);
-    const isSpared = maybeSetOomScore('-1000');
+    const score = readTextOrEmpty(OOM_SCORE);
+    const isExempt = maybeSetOomScore('-1000');
     await this.#init.machine.clock.until(untilMs, this.#ending.signal);
-    if (isSpared) maybeSetOomScore(score);
+    if (isExempt) maybeSetOomScore(score);
   }
 }

@@ -4,43 +4,43 @@
 import { assert } from '../base/assert.ts';
 import { headerOf, type SipHeader, type SipRequest } from '../wire/sip/message.ts';
 import { sdpOf } from './body.ts';
-import type { Call } from './call.ts';
-import type { Core, StackAgent } from './core.ts';
+import type { BaseSipCall } from './call.ts';
+import type { SipCore, StackAgent } from './core.ts';
 import { calleeDialog } from './dialog.ts';
-import { Identity } from './identity.ts';
-import { IncomingCall } from './incoming-call.ts';
-import { OutgoingCall } from './outgoing-call.ts';
-import type { Port } from './path.ts';
+import { AgentIdentity } from './identity.ts';
+import { SipAnsweringCall } from './incoming-call.ts';
+import { SipDialingCall } from './outgoing-call.ts';
+import type { SipPort } from './path.ts';
 import { AgentRegistration } from './registration.ts';
 import type { ServerTransaction } from './server-transactions.ts';
-import { replyTo } from './session-timer.ts';
-import { sendSingle } from './single-request.ts';
+import { negotiateSessionTimer } from './session-timer.ts';
+import { sendOutOfDialogRequest } from './single-request.ts';
 import type {
   InviteInit,
-  OutgoingCall as OutgoingCallFace,
-  RegisterInit,
-  Registration,
-  RequestInit,
+  SipOutgoingCall as OutgoingCallFace,
   SipAgent,
   SipAgentInit,
+  SipRegisterInit,
+  SipRegistration,
+  SipRequestInit,
 } from './types.ts';
 
 export class Agent implements SipAgent, StackAgent {
   readonly contactUri: string;
   readonly capabilityHeaders: readonly SipHeader[];
-  readonly #core: Core;
-  readonly #identity: Identity;
+  readonly #core: SipCore;
+  readonly #identity: AgentIdentity;
   readonly #registrations = new Set<AgentRegistration>();
   #isClosed = false;
 
-  constructor(core: Core, port: Port, init: SipAgentInit) {
+  constructor(core: SipCore, port: SipPort, init: SipAgentInit) {
     this.#core = core;
-    this.#identity = new Identity(core, port, init);
+    this.#identity = new AgentIdentity(core, port, init);
     this.contactUri = this.#identity.contactUri;
     this.capabilityHeaders = this.#identity.capabilityHeaders;
   }
 
-  register(init: RegisterInit): Registration {
+  register(init: SipRegisterInit): SipRegistration {
     assert(!this.#isClosed, 'register on a closed agent');
     const registration = new AgentRegistration(this.#identity, init);
     this.#registrations.add(registration);
@@ -49,32 +49,32 @@ export class Agent implements SipAgent, StackAgent {
 
   invite(init: InviteInit): OutgoingCallFace {
     assert(!this.#isClosed, 'invite on a closed agent');
-    const call = new OutgoingCall(this.#identity, init);
+    const call = new SipDialingCall(this.#identity, init);
     const hasRoom = this.#hasRoom();
     if (hasRoom) this.#add(call);
     call.start(hasRoom);
     return call;
   }
 
-  request(init: RequestInit): void {
+  request(init: SipRequestInit): void {
     assert(!this.#isClosed, 'request on a closed agent');
-    sendSingle(this.#identity, init);
+    sendOutOfDialogRequest(this.#identity, init);
   }
 
   onInvite(request: SipRequest, transaction: ServerTransaction, atMs: number): void {
     const core = this.#core;
     const { init } = this.#identity;
-    const refuse = (status: number, headers?: readonly SipHeader[], reason?: string): void =>
+    const reject = (status: number, headers?: readonly SipHeader[], reason?: string): void =>
       core.servers.respond(transaction, { status, reason, headers, toTag: core.ids.tag() });
     const mergeKey = `${request.callId} ${request.fromTag} ${request.cseq}`;
-    if (core.merged.has(mergeKey)) return refuse(482);
-    if (init.onInvite === undefined) return refuse(480);
-    if (headerOf(request, 'contact') === undefined) return refuse(400, undefined, 'Missing Contact');
-    if (!this.#hasRoom()) return refuse(503);
-    const timer = replyTo(request, init.sessionTimer ?? null);
-    if (timer.kind === 'too-small') return refuse(422, [{ name: 'min-se', value: String(timer.minS) }]);
+    if (core.merged.has(mergeKey)) return reject(482);
+    if (init.onInvite === undefined) return reject(480);
+    if (headerOf(request, 'contact') === undefined) return reject(400, undefined, 'Missing Contact');
+    if (!this.#hasRoom()) return reject(503);
+    const timer = negotiateSessionTimer(request, init.sessionTimer ?? null);
+    if (timer.kind === 'too-small') return reject(422, [{ name: 'min-se', value: String(timer.minS) }]);
     const dialogOf = (localTag: string) => calleeDialog(request, localTag);
-    const call = new IncomingCall(this.#identity, request, transaction, dialogOf, timer, mergeKey, atMs);
+    const call = new SipAnsweringCall(this.#identity, request, transaction, dialogOf, timer, mergeKey, atMs);
     this.#add(call);
     init.onInvite(call);
   }
@@ -90,7 +90,7 @@ export class Agent implements SipAgent, StackAgent {
     return false;
   }
 
-  #add(call: Call): void {
+  #add(call: BaseSipCall): void {
     this.#core.calls.set(call.localTag, call);
     this.#identity.calls.add(call);
   }

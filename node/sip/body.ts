@@ -6,7 +6,7 @@ import { asBuffer } from '../wire/sip/parse.ts';
 
 export const SDP_TYPE = 'application/sdp';
 /** A multipart body (RFC 5621), in which gateways combine the SDP with ISUP, location or recording metadata. */
-export const PARTS_TYPE = 'multipart/mixed';
+export const MULTIPART_TYPE = 'multipart/mixed';
 export const sdpHeaders: readonly SipHeader[] = [{ name: 'content-type', value: SDP_TYPE }];
 
 /** Returns the session description of a message, or null. */

@@ -3,50 +3,50 @@
 // in-dialog requests (12.2.2, 14.2, 15.1.2; RFC 6086), and ends the call. outgoing-call.ts and incoming-call.ts handle
 // call setup. A call has a single entry in the stack's timer wheel, set to the earliest of its deadlines by `wakeAtMs`.
 
-import { CUT } from '../base/network-cause.ts';
-import { parseRetryAfter } from '../wire/sip/headers.ts';
+import { CONNECTION_CUT } from '../base/network-cause.ts';
+import { parseSipRetryAfter } from '../wire/sip/headers.ts';
 import { headerOf, type SipHeader, type SipRequest, type SipResponse } from '../wire/sip/message.ts';
 import { SDP_TYPE, sdpHeaders, sdpOf } from './body.ts';
-import type { ClientOwner, OutgoingRequest } from './client-transactions.ts';
-import type { Core, StackCall } from './core.ts';
-import { contactUri, type Dialog } from './dialog.ts';
-import { causeOf } from './failure.ts';
-import type { Identity } from './identity.ts';
+import type { ClientTransactionOwner, SipOutgoingRequest } from './client-transactions.ts';
+import type { SipCore, SipStackCall } from './core.ts';
+import { contactUri, type SipDialog } from './dialog.ts';
+import { sipCauseOf } from './failure.ts';
+import type { AgentIdentity } from './identity.ts';
 import { NEVER } from './machine.ts';
 import { newRequest } from './outgoing-request.ts';
-import type { Path } from './path.ts';
-import { type Repeat, repeatAnswer, repeatWakeAtMs, stepRepeat } from './repeat.ts';
+import type { SipPath } from './path.ts';
+import { type Retransmission, retransmissionWakeAtMs, start2xxRetransmission, stepRetransmission } from './repeat.ts';
 import { headerLine, requestText } from './request-text.ts';
-import type { ServerOwner, ServerTransaction } from './server-transactions.ts';
+import type { ServerTransaction, ServerTransactionOwner } from './server-transactions.ts';
 import {
-  demandedSeconds,
-  replyTo,
-  type Session,
-  type SessionReply,
-  session,
-  sessionLines,
-  sessionOfAnswer,
-  timerHeaders,
+  createSipSessionTimer,
+  negotiateSessionTimer,
+  requiredMinSeS,
+  type SessionTimerDecision,
+  type SipSessionTimer,
+  sessionTimerHeaders,
+  sessionTimerLines,
+  sessionTimerOfResponse,
 } from './session-timer.ts';
 import { transmit, withPath } from './transmit.ts';
-import type { CallEvent, CallListener, NoResponseCause, PeerOffer, SessionTimerWish, SipCall } from './types.ts';
+import type { NoResponseCause, PeerOffer, SessionTimerOptions, SipCall, SipCallEvent, SipEventListener } from './types.ts';
 
 /** Options for a session timer that the peer required and the local side did not request. */
-const PEERS_WISH: SessionTimerWish = { expiresS: 0, minS: 90, refresher: 'local', refreshBy: 'invite' };
+const PEER_REQUIRED_TIMER: SessionTimerOptions = { expiresS: 0, minS: 90, refresher: 'local', refreshBy: 'invite' };
 
-type EndedBy = Extract<CallEvent, { kind: 'ended' }>['by'];
+type EndedBy = Extract<SipCallEvent, { kind: 'ended' }>['by'];
 
 /**
  * Retry delay for a refresh that was rejected (glare, 500) or blocked by another offer. It is longer than the glare
  * backoff (14.1) and short relative to 90 s.
  */
-const REFRESH_AGAIN_MS = 5000;
+const REFRESH_RETRY_MS = 5000;
 /** Maximum Retry-After for an offer collision (14.2). A longer one indicates a server problem and is reported. */
-const CLASH_S_MAX = 10;
+const GLARE_RETRY_AFTER_S_MAX = 10;
 /** Consecutive collisions after which the rejection is treated as final. */
-const CLASHES_MAX = 10;
+const GLARE_RETRIES_MAX = 10;
 
-export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwner {
+export abstract class BaseSipCall implements SipCall, SipStackCall, ClientTransactionOwner, ServerTransactionOwner {
   // Fields of the timer wheel item.
   dueMs = NEVER;
   tick = 0;
@@ -57,36 +57,36 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
   readonly localTag: string;
   readonly startedAtMs: number;
 
-  protected readonly core: Core;
-  protected readonly identity: Identity;
-  protected listener: CallListener | null = null;
+  protected readonly core: SipCore;
+  protected readonly identity: AgentIdentity;
+  protected listener: SipEventListener | null = null;
   protected phase: 'early' | 'established' | 'ending' | 'over' = 'early';
-  protected dialog: Dialog | null = null;
+  protected dialog: SipDialog | null = null;
   /** The last local SDP, whether offer or answer. */
   protected localSdp = '';
-  protected session: Session | null = null;
+  protected session: SipSessionTimer | null = null;
   /** The longest session interval that a 422 required, in seconds. */
   protected demandedS = 0;
   /** Evaluated only if a session timer needs it. */
   protected peerAllowsUpdate = false;
 
   /** The pending local re-INVITE or UPDATE. */
-  #offer: OutgoingRequest | null = null;
+  #offer: SipOutgoingRequest | null = null;
   /** An offer to send once no other is in progress, with its requested method. */
-  #wanted: { readonly method: 'INVITE' | 'UPDATE'; readonly sdp: string } | null = null;
+  #queuedOffer: { readonly method: 'INVITE' | 'UPDATE'; readonly sdp: string } | null = null;
   #glareAtMs = NEVER;
   /** Number of consecutive offers that collided with one from the peer. */
-  #clashes = 0;
+  #glareCount = 0;
   /** The peer's unanswered re-INVITE or UPDATE. */
   #peerOffer: ServerTransaction | null = null;
   /** The local 2xx to the peer's INVITE, kept until its ACK arrives. */
-  #answered: { readonly transaction: ServerTransaction; readonly cseq: number; readonly repeat: Repeat } | null = null;
+  #answered: { readonly transaction: ServerTransaction; readonly cseq: number; readonly repeat: Retransmission } | null = null;
   /** The ACK for the last 2xx, resent if that response is retransmitted. */
-  #ack: { readonly cseq: number; readonly text: string; readonly path: Path } | null = null;
+  #ack: { readonly cseq: number; readonly text: string; readonly path: SipPath } | null = null;
   /** Why the local side hung up. */
   #end: { readonly by: EndedBy; readonly reason: string } | null = null;
 
-  constructor(identity: Identity, callId: string, startedAtMs: number) {
+  constructor(identity: AgentIdentity, callId: string, startedAtMs: number) {
     this.identity = identity;
     this.core = identity.core;
     this.callId = callId;
@@ -99,15 +99,15 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
   }
 
   /** Returns the dialog for a peer request with this tag. */
-  dialogWith(remoteTag: string): Dialog | null {
+  dialogWith(remoteTag: string): SipDialog | null {
     return this.dialog?.remoteTag === remoteTag ? this.dialog : null;
   }
 
   abstract hangUp(reason?: string): void;
 
   reinvite(sdp: string): void {
-    this.#wanted = { method: 'INVITE', sdp };
-    this.#sendWanted();
+    this.#queuedOffer = { method: 'INVITE', sdp };
+    this.#sendQueuedOffer();
   }
 
   update(sdp = ''): void {
@@ -122,12 +122,12 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     if (this.phase === 'established') this.sendRequest('OPTIONS', `Accept: ${SDP_TYPE}\r\n${this.identity.lines}`);
   }
 
-  protected emit(event: CallEvent): void {
+  protected emit(event: SipCallEvent): void {
     this.listener?.(event, this);
   }
 
   /** Emits the final event and releases the call. */
-  protected finish(event: CallEvent): void {
+  protected finish(event: SipCallEvent): void {
     if (this.phase === 'over') return;
     const { listener } = this;
     this.#refusePeerOffer();
@@ -137,7 +137,7 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
 
   /** Ends the call, notifying only the listener. */
   cut(): void {
-    this.finish({ kind: 'ended', by: 'cut', reason: CUT.example, atMs: this.core.clock.nowMs(), responseMs: null });
+    this.finish({ kind: 'ended', by: 'cut', reason: CONNECTION_CUT.example, atMs: this.core.clock.nowMs(), responseMs: null });
   }
 
   /** Discards the call without notifying the peer or the listener. */
@@ -145,7 +145,7 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     this.phase = 'over';
     this.listener = null;
     this.core.calls.delete(this.localTag);
-    this.core.wheel.wait(this, NEVER);
+    this.core.wheel.schedule(this, NEVER);
     this.identity.calls.delete(this);
     if (this.#offer !== null) this.#offer.isDropped = true;
     if (this.#peerOffer !== null) this.core.servers.abandon(this.#peerOffer);
@@ -153,32 +153,32 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
 
   /** Returns the call's earliest deadline. */
   protected wakeAtMs(): number {
-    const repeatAtMs = this.#answered === null ? NEVER : repeatWakeAtMs(this.#answered.repeat);
+    const repeatAtMs = this.#answered === null ? NEVER : retransmissionWakeAtMs(this.#answered.repeat);
     const { session } = this;
-    const sessionAtMs = session === null ? NEVER : Math.min(session.refreshAtMs, session.deadAtMs);
+    const sessionAtMs = session === null ? NEVER : Math.min(session.refreshAtMs, session.expiresAtMs);
     return Math.min(this.#glareAtMs, sessionAtMs, repeatAtMs);
   }
 
   /** Must be called whenever a deadline changes. */
   protected rearm(): void {
-    if (this.phase !== 'over') this.core.wheel.wait(this, this.wakeAtMs());
+    if (this.phase !== 'over') this.core.wheel.schedule(this, this.wakeAtMs());
   }
 
   onWake(nowMs: number): void {
     if (this.#glareAtMs <= nowMs) {
       this.#glareAtMs = NEVER;
-      this.#sendWanted();
+      this.#sendQueuedOffer();
     }
-    this.#keepSession(nowMs);
-    this.#repeatAnswer(nowMs);
+    this.#maintainSession(nowMs);
+    this.#retransmit2xx(nowMs);
     this.rearm();
   }
 
-  #repeatAnswer(nowMs: number): void {
+  #retransmit2xx(nowMs: number): void {
     const answered = this.#answered;
     if (answered === null) return;
-    const what = stepRepeat(answered.repeat, nowMs);
-    if (what === 'send') this.core.servers.repeat(answered.transaction);
+    const what = stepRetransmission(answered.repeat, nowMs);
+    if (what === 'send') this.core.servers.retransmit(answered.transaction);
     if (what === 'give-up') {
       this.#answered = null;
       this.onNoAck(nowMs);
@@ -186,13 +186,13 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
   }
 
   /** Refreshes the session, or ends the call if the session has expired. */
-  #keepSession(nowMs: number): void {
+  #maintainSession(nowMs: number): void {
     const { session } = this;
     if (session === null || this.phase !== 'established') return;
-    if (session.deadAtMs <= nowMs) return this.bye('session-timer', 'not refreshed');
+    if (session.expiresAtMs <= nowMs) return this.bye('session-timer', 'not refreshed');
     if (session.refreshAtMs > nowMs) return;
     // Retries until a refresh is accepted, which starts a new session. Nothing is sent while an offer is pending.
-    session.refreshAtMs = nowMs + REFRESH_AGAIN_MS;
+    session.refreshAtMs = nowMs + REFRESH_RETRY_MS;
     const isUpdate = this.identity.init.sessionTimer?.refreshBy === 'update' && this.peerAllowsUpdate;
     this.#sendOffer(isUpdate ? 'UPDATE' : 'INVITE', isUpdate ? '' : this.localSdp, true);
   }
@@ -200,15 +200,15 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
   // Outgoing in-dialog requests.
 
   /** Sends an in-dialog request. The dialog must exist. */
-  protected sendRequest(method: string, lines: string, contentType = '', body = '', isRefresh = false): OutgoingRequest {
-    const dialog = this.dialog as Dialog;
+  protected sendRequest(method: string, lines: string, contentType = '', body = '', isRefresh = false): SipOutgoingRequest {
+    const dialog = this.dialog as SipDialog;
     const request = newRequest(method, ++dialog.localSeq, lines, contentType, body, this.core.clock.nowMs(), isRefresh);
     this.#transmit(request);
     return request;
   }
 
-  #transmit(request: OutgoingRequest): void {
-    const dialog = this.dialog as Dialog;
+  #transmit(request: SipOutgoingRequest): void {
+    const dialog = this.dialog as SipDialog;
     const credentials = this.identity.credentials(request.method, dialog.requestUri, request.body);
     transmit(this.core, this.identity.port, dialog, request, credentials, this);
   }
@@ -227,16 +227,16 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
   }
 
   /** Builds the event that `finish` emits when the local BYE completes. */
-  protected endEvent(atMs: number, responseMs: number | null): CallEvent {
+  protected endEvent(atMs: number, responseMs: number | null): SipCallEvent {
     const { by, reason } = this.#end ?? { by: 'local', reason: '' };
     return { kind: 'ended', by, reason, atMs, responseMs };
   }
 
-  onResponse(request: OutgoingRequest, response: SipResponse, atMs: number): void {
+  onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     if (this.phase === 'over') return;
     const { status } = response;
     if (status < 200) return;
-    if (request !== this.#offer && request.method === 'INVITE') return this.#onLateAnswer(response);
+    if (request !== this.#offer && request.method === 'INVITE') return this.#onRetransmitted2xx(response);
     if (this.#answerChallenge(request, response)) return;
     if (request === this.#offer) return this.#onOfferAnswered(request, response, atMs);
     if (request.method === 'BYE') {
@@ -245,11 +245,11 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
       const isRejected = ended.kind === 'ended' && status >= 300 && status !== 481;
       return this.finish(isRejected ? { ...ended, rejectedWith: status } : ended);
     }
-    this.#tellResponse(request, response, atMs);
-    this.#leaveIfGone(request, status, atMs);
+    this.#emitResponse(request, response, atMs);
+    this.#endIfDialogGone(request, status, atMs);
   }
 
-  onNoResponse(request: OutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void {
+  onNoResponse(request: SipOutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void {
     if (this.phase === 'over') return;
     if (request.method === 'BYE') return this.finish(this.endEvent(atMs, null));
     if (request === this.#offer) this.#offer = null;
@@ -258,7 +258,7 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     if (cause === 'timeout') this.#lost(`${request.method}: ${detail}`, atMs, false);
   }
 
-  #leaveIfGone(request: OutgoingRequest, status: number, atMs: number): void {
+  #endIfDialogGone(request: SipOutgoingRequest, status: number, atMs: number): void {
     if (status === 481 || status === 408) this.#lost(`${request.method}: ${status}`, atMs, status === 481);
   }
 
@@ -270,24 +270,24 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
   }
 
   /** Returns true if the request was resent with credentials. */
-  #answerChallenge(request: OutgoingRequest, response: SipResponse): boolean {
+  #answerChallenge(request: SipOutgoingRequest, response: SipResponse): boolean {
     const { status } = response;
     if ((status !== 401 && status !== 407) || !this.identity.learnChallenge(request, response)) return false;
-    request.cseq = ++(this.dialog as Dialog).localSeq;
+    request.cseq = ++(this.dialog as SipDialog).localSeq;
     this.#transmit(request);
     return true;
   }
 
-  #tellResponse(request: OutgoingRequest, response: SipResponse, atMs: number): void {
+  #emitResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     if (request.isRefresh) return;
     const { status } = response;
-    const cause = status < 300 ? null : causeOf(status, request.challenges > 0);
+    const cause = status < 300 ? null : sipCauseOf(status, request.challenges > 0);
     const sdp = request.body === '' && request.method !== 'INVITE' ? null : sdpOf(response);
     this.emit({ ...responseFields(request, atMs), status, cause, sdp });
   }
 
   /** Handles a retransmitted 2xx for a completed INVITE, which means that the ACK was lost. */
-  #onLateAnswer(response: SipResponse): void {
+  #onRetransmitted2xx(response: SipResponse): void {
     if (response.status >= 300) return;
     this.core.count('retransmission-received', 1);
     this.acknowledge(response.cseq);
@@ -296,7 +296,7 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
   /** Acknowledges the 2xx for the local INVITE with this CSeq (13.2.2.4). */
   protected acknowledge(cseq: number): void {
     const { core, identity } = this;
-    const dialog = this.dialog as Dialog;
+    const dialog = this.dialog as SipDialog;
     if (this.#ack?.cseq === cseq) {
       this.#ack.path.send(this.#ack.text);
       return;
@@ -313,106 +313,106 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
   // Local offers.
 
   /** Queued offers are merged. A re-INVITE can replace an UPDATE, but not the reverse. */
-  #want(method: string, sdp: string): void {
-    this.#wanted = { method: method === 'INVITE' || this.#wanted?.method === 'INVITE' ? 'INVITE' : 'UPDATE', sdp };
+  #queueOffer(method: string, sdp: string): void {
+    this.#queuedOffer = { method: method === 'INVITE' || this.#queuedOffer?.method === 'INVITE' ? 'INVITE' : 'UPDATE', sdp };
   }
 
-  #sendWanted(): void {
-    if (this.#wanted !== null) this.#sendOffer(this.#wanted.method, this.#wanted.sdp);
+  #sendQueuedOffer(): void {
+    if (this.#queuedOffer !== null) this.#sendOffer(this.#queuedOffer.method, this.#queuedOffer.sdp);
   }
 
   /** Sends the offer, or queues it while another exchange is in progress. A refresh is never queued. */
   #sendOffer(method: 'INVITE' | 'UPDATE', body: string, isRefresh = false): void {
     if (this.phase !== 'established') return;
     if (this.#glareAtMs !== NEVER || this.#offer !== null || this.#peerOffer !== null || this.#answered !== null) {
-      if (body !== '' && !isRefresh) this.#want(method, body);
+      if (body !== '' && !isRefresh) this.#queueOffer(method, body);
       return;
     }
-    if (body === this.#wanted?.sdp) this.#wanted = null;
+    if (body === this.#queuedOffer?.sdp) this.#queuedOffer = null;
     const lines = this.identity.inviteLines + this.#timerLines();
     this.#offer = this.sendRequest(method, lines, body === '' ? '' : SDP_TYPE, body, isRefresh);
   }
 
   #timerLines(): string {
     const { session } = this;
-    const wish = this.identity.init.sessionTimer ?? (session === null ? null : PEERS_WISH);
-    if (wish === null) return '';
-    const expiresS = Math.max(this.demandedS, session === null ? wish.expiresS : session.intervalMs / 1000);
+    const options = this.identity.init.sessionTimer ?? (session === null ? null : PEER_REQUIRED_TIMER);
+    if (options === null) return '';
+    const expiresS = Math.max(this.demandedS, session === null ? options.expiresS : session.intervalMs / 1000);
     // The refresher keeps its role (RFC 4028, 7.4), so the request states it again.
-    const refresher = session === null ? wish.refresher : session.isRefresher ? 'local' : 'remote';
-    return sessionLines({ ...wish, refresher }, expiresS);
+    const refresher = session === null ? options.refresher : session.isRefresher ? 'local' : 'remote';
+    return sessionTimerLines({ ...options, refresher }, expiresS);
   }
 
   /** Raises the session interval after a 422. Returns false if the required interval was already offered. */
   protected lengthenSession(response: SipResponse): boolean {
-    const demandedS = demandedSeconds(response) ?? 0;
-    const saidS = Math.max(
+    const demandedS = requiredMinSeS(response) ?? 0;
+    const offeredS = Math.max(
       this.demandedS,
       this.session === null ? (this.identity.init.sessionTimer?.expiresS ?? 0) : this.session.intervalMs / 1000,
     );
-    if (demandedS <= saidS) return false;
+    if (demandedS <= offeredS) return false;
     this.demandedS = demandedS;
     return true;
   }
 
-  #onOfferAnswered(request: OutgoingRequest, response: SipResponse, atMs: number): void {
+  #onOfferAnswered(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     this.#offer = null;
     if (response.status < 300) this.#onOfferAccepted(request, response, atMs);
     else this.#onOfferRefused(request, response, atMs);
-    this.#sendWanted();
+    this.#sendQueuedOffer();
     this.rearm();
   }
 
-  #onOfferAccepted(request: OutgoingRequest, response: SipResponse, atMs: number): void {
+  #onOfferAccepted(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     const target = contactUri(response);
     if (target !== null) this.dialog?.retarget(target);
     if (request.method === 'INVITE') this.acknowledge(request.cseq);
     if (request.body !== '') this.localSdp = request.body;
     if (this.phase === 'established') {
-      const agreed = sessionOfAnswer(response, atMs);
+      const agreed = sessionTimerOfResponse(response, atMs);
       if (agreed !== null || request.isRefresh) this.session = agreed;
     }
-    this.#clashes = 0;
+    this.#glareCount = 0;
     this.identity.noteSuccess(request, response);
-    this.#tellResponse(request, response, atMs);
+    this.#emitResponse(request, response, atMs);
   }
 
-  #onOfferRefused(request: OutgoingRequest, response: SipResponse, atMs: number): void {
+  #onOfferRefused(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     if (this.phase !== 'established') return;
     const { status } = response;
-    const isWaitedFor = !request.isRefresh && request.body !== '' && this.#clashes < CLASHES_MAX;
-    const waitMs = isWaitedFor ? this.#clashWaitMs(response) : null;
+    const isWaitedFor = !request.isRefresh && request.body !== '' && this.#glareCount < GLARE_RETRIES_MAX;
+    const waitMs = isWaitedFor ? this.#glareWaitMs(response) : null;
     if (waitMs !== null) {
-      this.#clashes++;
+      this.#glareCount++;
       this.#glareAtMs = atMs + waitMs;
-      this.#want(request.method, this.#wanted?.sdp ?? request.body);
+      this.#queueOffer(request.method, this.#queuedOffer?.sdp ?? request.body);
       return;
     }
-    this.#clashes = 0;
+    this.#glareCount = 0;
     if (status === 422 && this.lengthenSession(response))
       return this.#sendOffer(request.method === 'UPDATE' ? 'UPDATE' : 'INVITE', request.body, request.isRefresh);
-    this.#tellResponse(request, response, atMs);
-    this.#leaveIfGone(request, status, atMs);
+    this.#emitResponse(request, response, atMs);
+    this.#endIfDialogGone(request, status, atMs);
   }
 
   /**
    * Returns the retry delay if the offer collided with one from the peer that was in flight (491) or still unanswered
    * (500 with Retry-After; 14.2), and null otherwise.
    */
-  #clashWaitMs(response: SipResponse): number | null {
+  #glareWaitMs(response: SipResponse): number | null {
     const { random, timers } = this.core;
     // The owner of the Call-ID waits longer, so that the retries do not collide again (RFC 3261, 14.1).
     const isOwner = this.direction === 'out';
     if (response.status === 491) return (isOwner ? 2100 : 0) + Math.floor(random() * (isOwner ? 191 : 201)) * 10;
     const retryAfter = response.status === 500 ? headerOf(response, 'retry-after') : undefined;
-    const seconds = retryAfter === undefined ? undefined : parseRetryAfter(retryAfter)?.seconds;
-    return seconds === undefined || seconds > CLASH_S_MAX ? null : Math.max(timers.t1Ms, seconds * 1000);
+    const seconds = retryAfter === undefined ? undefined : parseSipRetryAfter(retryAfter)?.seconds;
+    return seconds === undefined || seconds > GLARE_RETRY_AFTER_S_MAX ? null : Math.max(timers.t1Ms, seconds * 1000);
   }
 
   // Incoming in-dialog requests.
 
   /** Serves an in-dialog request. ACK and CANCEL are handled separately. */
-  serve(dialog: Dialog, request: SipRequest, transaction: ServerTransaction, atMs: number): void {
+  serve(dialog: SipDialog, request: SipRequest, transaction: ServerTransaction, atMs: number): void {
     const { servers } = this.core;
     const answer = (status: number, headers?: readonly SipHeader[]): void => servers.respond(transaction, { status, headers });
     if (!dialog.admits(request)) return answer(500);
@@ -438,7 +438,7 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     }
   }
 
-  #serveOffer(dialog: Dialog, request: SipRequest, transaction: ServerTransaction, atMs: number): void {
+  #serveOffer(dialog: SipDialog, request: SipRequest, transaction: ServerTransaction, atMs: number): void {
     const { core } = this;
     const isInvite = request.method === 'INVITE';
     // The peer's offer collides with a pending local offer (491), or with its own unanswered one (500; RFC 3261, 14.2;
@@ -448,7 +448,7 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
       const retryAfter = { name: 'retry-after', value: String(Math.floor(core.random() * 11)) };
       return core.servers.respond(transaction, { status: 500, headers: [retryAfter] });
     }
-    const timer = replyTo(request, this.identity.init.sessionTimer ?? null);
+    const timer = negotiateSessionTimer(request, this.identity.init.sessionTimer ?? null);
     if (timer.kind === 'too-small')
       return core.servers.respond(transaction, { status: 422, headers: [{ name: 'min-se', value: String(timer.minS) }] });
     const target = contactUri(request);
@@ -461,17 +461,17 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     // A request without an offer is a refresh or solicits a local offer. The last local SDP applies.
     if (sdp === null || this.listener === null) return accept(this.localSdp);
     this.#peerOffer = transaction;
-    const offer = this.#peerOfferFace(transaction, accept);
+    const offer = this.#createPeerOffer(transaction, accept);
     this.emit({ kind: 'offer', method: isInvite ? 'INVITE' : 'UPDATE', sdp, atMs, offer });
   }
 
   /** Creates the handle with which the listener answers the offer. It works once, and only while the offer is pending. */
-  #peerOfferFace(transaction: ServerTransaction, accept: (sdp: string) => void): PeerOffer {
+  #createPeerOffer(transaction: ServerTransaction, accept: (sdp: string) => void): PeerOffer {
     const settle = (answer: () => void): void => {
       if (this.#peerOffer !== transaction || this.phase === 'over') return;
       this.#peerOffer = null;
       answer();
-      this.#sendWanted();
+      this.#sendQueuedOffer();
     };
     return {
       answer: (sdp) => settle(() => accept(sdp)),
@@ -483,14 +483,14 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
    * Responds with 200 to the peer's INVITE or UPDATE. For an INVITE, the response is retransmitted until the ACK
    * arrives (RFC 3261, 13.3.1.4).
    */
-  protected accept(transaction: ServerTransaction, cseq: number, sdp: string, timer: SessionReply, isInvite: boolean): void {
+  protected accept(transaction: ServerTransaction, cseq: number, sdp: string, timer: SessionTimerDecision, isInvite: boolean): void {
     const { identity, core } = this;
     const nowMs = core.clock.nowMs();
     // The session timer starts with the response (RFC 4028, 9).
-    if (timer.kind === 'agreed') this.session = session(timer.intervalS, timer.refresher === 'uas', nowMs);
-    const headers = [...identity.answerHeaders, ...timerHeaders(timer), ...(sdp === '' ? [] : sdpHeaders)];
+    if (timer.kind === 'agreed') this.session = createSipSessionTimer(timer.intervalS, timer.refresher === 'uas', nowMs);
+    const headers = [...identity.responseHeaders, ...sessionTimerHeaders(timer), ...(sdp === '' ? [] : sdpHeaders)];
     core.servers.respond(transaction, { status: 200, headers, body: sdp, toTag: this.localTag });
-    if (isInvite) this.#answered = { transaction, cseq, repeat: repeatAnswer(nowMs, core.timers) };
+    if (isInvite) this.#answered = { transaction, cseq, repeat: start2xxRetransmission(nowMs, core.timers) };
     this.rearm();
   }
 
@@ -502,10 +502,10 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
   }
 
   /** Handles the peer's CANCEL of a re-INVITE. The CANCEL itself already has its response. */
-  onOfferCancelled(invite: ServerTransaction): void {
+  onOfferCanceled(invite: ServerTransaction): void {
     if (this.#peerOffer !== invite) return;
     this.#refusePeerOffer();
-    this.#sendWanted();
+    this.#sendQueuedOffer();
   }
 
   /** Returns true if this is the expected ACK. */
@@ -513,7 +513,7 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
     if (this.#answered === null || request.cseq !== this.#answered.cseq) return false;
     this.#answered = null;
     this.rearm();
-    this.#sendWanted();
+    this.#sendQueuedOffer();
     return true;
   }
 
@@ -533,7 +533,7 @@ export abstract class Call implements SipCall, StackCall, ClientOwner, ServerOwn
   }
 }
 
-function responseFields(request: OutgoingRequest, atMs: number) {
+function responseFields(request: SipOutgoingRequest, atMs: number) {
   const method = request.method as 'INVITE' | 'UPDATE' | 'INFO' | 'OPTIONS' | 'MESSAGE';
   return { kind: 'response', method, atMs, responseMs: atMs - request.startedAtMs } as const;
 }

@@ -3,31 +3,31 @@
 
 import {
   ACK,
-  absorbMs,
   linger,
-  type Machine,
   type MachineEvent,
   NEVER,
   PASS,
-  patienceMs,
-  repeatLater,
   SEND,
+  scheduleRetransmit,
   TIMEOUT,
   TRANSPORT,
+  type TransactionMachine,
   terminate,
+  timerDMs,
+  transactionTimeoutMs,
 } from './machine.ts';
 import type { SipTimers } from './types.ts';
 
 /** Starts the timers for a request sent now: A or E (unreliable transports only), and B or F. */
-export function startClient(machine: Machine, nowMs: number, timers: SipTimers): void {
+export function startClient(machine: TransactionMachine, nowMs: number, timers: SipTimers): void {
   machine.state = machine.machine === 'invite-client' ? 'calling' : 'trying';
-  machine.repeatGapMs = timers.t1Ms;
-  machine.repeatAtMs = machine.isReliable ? NEVER : nowMs + timers.t1Ms;
-  machine.endAtMs = nowMs + patienceMs(timers);
+  machine.retransmitIntervalMs = timers.t1Ms;
+  machine.retransmitAtMs = machine.isReliable ? NEVER : nowMs + timers.t1Ms;
+  machine.endAtMs = nowMs + transactionTimeoutMs(timers);
 }
 
 /** Returns the effects, as bit flags from machine.ts. */
-export function stepInviteClient(machine: Machine, event: MachineEvent, nowMs: number, timers: SipTimers): number {
+export function stepInviteClient(machine: TransactionMachine, event: MachineEvent, nowMs: number, timers: SipTimers): number {
   const { state } = machine;
   if (event === 'timer') return inviteTimer(machine, nowMs);
   if (event === 'transport-error') return state === 'accepted' ? 0 : terminate(machine) | TRANSPORT;
@@ -38,11 +38,11 @@ export function stepInviteClient(machine: Machine, event: MachineEvent, nowMs: n
       return PASS;
     }
     if (event === 'success') {
-      linger(machine, 'accepted', nowMs + patienceMs(timers));
+      linger(machine, 'accepted', nowMs + transactionTimeoutMs(timers));
       return PASS;
     }
     if (machine.isReliable) return ACK | PASS | terminate(machine);
-    linger(machine, 'completed', nowMs + absorbMs(timers));
+    linger(machine, 'completed', nowMs + timerDMs(timers));
     return ACK | PASS;
   }
   // A provisional response that arrives after the final one is ignored.
@@ -51,22 +51,22 @@ export function stepInviteClient(machine: Machine, event: MachineEvent, nowMs: n
   return 0;
 }
 
-function inviteTimer(machine: Machine, nowMs: number): number {
+function inviteTimer(machine: TransactionMachine, nowMs: number): number {
   if (machine.endAtMs <= nowMs) return machine.state === 'calling' ? terminate(machine) | TIMEOUT : terminate(machine);
-  if (machine.repeatAtMs > nowMs) return 0;
-  repeatLater(machine, nowMs, NEVER);
+  if (machine.retransmitAtMs > nowMs) return 0;
+  scheduleRetransmit(machine, nowMs, NEVER);
   return SEND;
 }
 
 /** Returns the effects, as bit flags from machine.ts. */
-export function stepOtherClient(machine: Machine, event: MachineEvent, nowMs: number, timers: SipTimers): number {
+export function stepNonInviteClient(machine: TransactionMachine, event: MachineEvent, nowMs: number, timers: SipTimers): number {
   const isWaiting = machine.state === 'trying' || machine.state === 'proceeding';
   if (event === 'timer') {
     if (machine.endAtMs <= nowMs) return isWaiting ? terminate(machine) | TIMEOUT : terminate(machine);
-    if (machine.repeatAtMs > nowMs) return 0;
+    if (machine.retransmitAtMs > nowMs) return 0;
     // Timer E continues in 'proceeding', at T2 (17.1.2.2).
-    if (machine.state === 'proceeding') machine.repeatGapMs = timers.t2Ms;
-    repeatLater(machine, nowMs, timers.t2Ms);
+    if (machine.state === 'proceeding') machine.retransmitIntervalMs = timers.t2Ms;
+    scheduleRetransmit(machine, nowMs, timers.t2Ms);
     return SEND;
   }
   if (!isWaiting) return 0;

@@ -3,37 +3,37 @@
 // owner interprets the responses.
 
 import type { Clock } from '../base/clock.ts';
-import { Wheel, type WheelItem } from '../base/deadlines.ts';
+import { TimerWheel, type TimerWheelItem } from '../base/deadlines.ts';
 import type { SipResponse } from '../wire/sip/message.ts';
-import { startClient, stepInviteClient, stepOtherClient } from './client-machines.ts';
+import { startClient, stepInviteClient, stepNonInviteClient } from './client-machines.ts';
 import { derivedRequest } from './derived-request.ts';
 import {
   ACK,
   GONE,
-  type Machine,
   type MachineEvent,
   type MachineState,
   NEVER,
   PASS,
-  patienceMs,
   SEND,
   TIMEOUT,
   TRANSPORT,
+  type TransactionMachine,
   terminate,
+  transactionTimeoutMs,
   wakeAtMs,
 } from './machine.ts';
-import type { Path } from './path.ts';
+import type { SipPath } from './path.ts';
 import type { NoResponseCause, SipCountKind, SipTimers } from './types.ts';
 
-export interface ClientOwner {
+export interface ClientTransactionOwner {
   /** Receives provisional and final responses. For an INVITE, also retransmitted and forked 2xx responses. */
-  onResponse(request: OutgoingRequest, response: SipResponse, atMs: number): void;
+  onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void;
   /** Called instead of a final response. */
-  onNoResponse(request: OutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void;
+  onNoResponse(request: SipOutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void;
 }
 
 /** A request as its owner sees it: the parts that stay the same across all attempts. */
-export interface OutgoingRequest {
+export interface SipOutgoingRequest {
   readonly method: string;
   cseq: number;
   /** Additional header lines, each with its CRLF, excluding credentials. */
@@ -52,28 +52,28 @@ export interface OutgoingRequest {
   isDropped: boolean;
 }
 
-export class ClientTransaction implements Machine, WheelItem {
+export class ClientTransaction implements TransactionMachine, TimerWheelItem {
   readonly machine: 'invite-client' | 'other-client';
   state: MachineState = 'calling';
   readonly isReliable: boolean;
-  repeatAtMs = NEVER;
-  repeatGapMs = 0;
+  retransmitAtMs = NEVER;
+  retransmitIntervalMs = 0;
   endAtMs = NEVER;
   dueMs = NEVER;
   tick = 0;
 
   readonly key: string;
   readonly method: string;
-  readonly path: Path;
+  readonly path: SipPath;
   /** The request text, while it may be retransmitted or acknowledged. After a failure response, the text of the ACK. */
   text: string;
-  owner: ClientOwner | null;
+  owner: ClientTransactionOwner | null;
   /** Null once no response is awaited. The transaction may linger for another 32 s. */
-  request: OutgoingRequest | null;
+  request: SipOutgoingRequest | null;
   /** Why the request could not be sent. Reported at the next tick. */
-  defect: string | null = null;
+  sendError: string | null = null;
 
-  constructor(branch: string, text: string, path: Path, owner: ClientOwner | null, request: OutgoingRequest) {
+  constructor(branch: string, text: string, path: SipPath, owner: ClientTransactionOwner | null, request: SipOutgoingRequest) {
     this.machine = request.method === 'INVITE' ? 'invite-client' : 'other-client';
     this.key = keyOf(branch, request.method);
     this.method = request.method;
@@ -98,14 +98,14 @@ export interface TransactionsInit {
 
 export class ClientTransactions {
   readonly #init: TransactionsInit;
-  readonly #wheel: Wheel<ClientTransaction>;
+  readonly #wheel: TimerWheel<ClientTransaction>;
   readonly #byKey = new Map<string, ClientTransaction>();
   /** The transactions that fail if a connection breaks. */
-  #byStream = new WeakMap<Path, Set<ClientTransaction>>();
+  #byStream = new WeakMap<SipPath, Set<ClientTransaction>>();
 
   constructor(init: TransactionsInit) {
     this.#init = init;
-    this.#wheel = new Wheel(init.clock, (transaction, nowMs) => this.#wake(transaction, nowMs));
+    this.#wheel = new TimerWheel(init.clock, (transaction, nowMs) => this.#wake(transaction, nowMs));
   }
 
   get size(): number {
@@ -113,7 +113,13 @@ export class ClientTransactions {
   }
 
   /** Sends the request. Returns null if the transaction table is full. */
-  start(branch: string, text: string, path: Path, owner: ClientOwner | null, request: OutgoingRequest): ClientTransaction | null {
+  start(
+    branch: string,
+    text: string,
+    path: SipPath,
+    owner: ClientTransactionOwner | null,
+    request: SipOutgoingRequest,
+  ): ClientTransaction | null {
     if (this.#byKey.size >= this.#init.countMax && !this.#makeRoom()) return null;
     const transaction = new ClientTransaction(branch, text, path, owner, request);
     request.transaction = transaction;
@@ -121,10 +127,10 @@ export class ClientTransactions {
     const nowMs = this.#init.clock.nowMs();
     startClient(transaction, nowMs, this.#init.timers);
     if (!path.send(text)) {
-      transaction.defect = 'could not be sent';
+      transaction.sendError = 'could not be sent';
       transaction.endAtMs = nowMs;
     } else if (path.isReliable) this.#watch(transaction);
-    this.#wheel.wait(transaction, wakeAtMs(transaction));
+    this.#wheel.schedule(transaction, wakeAtMs(transaction));
     return transaction;
   }
 
@@ -138,7 +144,7 @@ export class ClientTransactions {
     return true;
   }
 
-  pathLost(path: Path, detail: string): void {
+  pathLost(path: SipPath, detail: string): void {
     const nowMs = this.#init.clock.nowMs();
     for (const transaction of [...(this.#byStream.get(path) ?? [])]) this.#step(transaction, 'transport-error', nowMs, null, detail);
   }
@@ -150,12 +156,12 @@ export class ClientTransactions {
   }
 
   /** Passes any further responses to a new owner. A transaction that could ring forever is limited to 64 * T1. */
-  handOver(transaction: ClientTransaction, owner: ClientOwner): void {
+  handOver(transaction: ClientTransaction, owner: ClientTransactionOwner): void {
     transaction.owner = owner;
     if (transaction.state !== 'proceeding') return;
     const { clock, timers } = this.#init;
-    transaction.endAtMs = Math.min(transaction.endAtMs, clock.nowMs() + patienceMs(timers));
-    this.#wheel.wait(transaction, wakeAtMs(transaction));
+    transaction.endAtMs = Math.min(transaction.endAtMs, clock.nowMs() + transactionTimeoutMs(timers));
+    this.#wheel.schedule(transaction, wakeAtMs(transaction));
   }
 
   close(): void {
@@ -166,17 +172,17 @@ export class ClientTransactions {
 
   #wake(transaction: ClientTransaction, nowMs: number): void {
     if (transaction.state === 'terminated') return;
-    const { defect } = transaction;
-    if (defect === null) this.#step(transaction, 'timer', nowMs, null, '');
-    else this.#step(transaction, 'transport-error', nowMs, null, defect);
+    const { sendError } = transaction;
+    if (sendError === null) this.#step(transaction, 'timer', nowMs, null, '');
+    else this.#step(transaction, 'transport-error', nowMs, null, sendError);
   }
 
   #step(transaction: ClientTransaction, event: MachineEvent, atMs: number, response: SipResponse | null, detail: string): void {
     const { timers, count } = this.#init;
-    const step = transaction.machine === 'invite-client' ? stepInviteClient : stepOtherClient;
+    const step = transaction.machine === 'invite-client' ? stepInviteClient : stepNonInviteClient;
     const wasFinal = isLingering(transaction);
     const effects = step(transaction, event, atMs, timers);
-    this.#wheel.wait(transaction, wakeAtMs(transaction));
+    this.#wheel.schedule(transaction, wakeAtMs(transaction));
     if ((effects & SEND) !== 0) {
       transaction.path.send(transaction.text);
       count('retransmission-sent', 1);
@@ -195,8 +201,8 @@ export class ClientTransactions {
     if ((effects & TRANSPORT) !== 0) owner.onNoResponse(request, 'transport', detail, atMs);
   }
 
-  #acknowledge(transaction: ClientTransaction, response: SipResponse, isAgain: boolean): void {
-    if (!isAgain) transaction.text = derivedRequest(transaction.text, 'ACK', response);
+  #acknowledge(transaction: ClientTransaction, response: SipResponse, isRetransmission: boolean): void {
+    if (!isRetransmission) transaction.text = derivedRequest(transaction.text, 'ACK', response);
     transaction.path.send(transaction.text);
   }
 
@@ -233,25 +239,25 @@ export class ClientTransactions {
   /** Evicts the oldest transaction that is only waiting for retransmissions. */
   #makeRoom(): boolean {
     this.#init.count('overload', 1);
-    const oldest = oldestOf(this.#byKey, isLingering);
+    const oldest = findOldestEvictable(this.#byKey, isLingering);
     if (oldest !== null) this.abandon(oldest);
     return oldest !== null;
   }
 }
 
 /** Maximum number of entries examined per eviction, so that a full table does not also become slow. */
-const LOOKED_AT_MAX = 16;
+const EVICTION_SCAN_MAX = 16;
 
 /** Returns the oldest evictable entry. Others are moved to the back, so that a long-lived entry does not block eviction. */
-export function oldestOf<T>(byKey: Map<string, T>, canGo: (each: T) => boolean): T | null {
+export function findOldestEvictable<T>(byKey: Map<string, T>, isEvictable: (each: T) => boolean): T | null {
   let looked = 0;
   for (const [key, each] of byKey) {
-    if (canGo(each)) return each;
-    if (++looked > LOOKED_AT_MAX) return null;
+    if (isEvictable(each)) return each;
+    if (++looked > EVICTION_SCAN_MAX) return null;
     byKey.delete(key);
     byKey.set(key, each);
   }
   return null;
 }
 
-const isLingering = ({ state }: Machine): boolean => state === 'completed' || state === 'accepted' || state === 'confirmed';
+const isLingering = ({ state }: TransactionMachine): boolean => state === 'completed' || state === 'accepted' || state === 'confirmed';

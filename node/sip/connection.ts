@@ -6,46 +6,46 @@ import type { Trace } from '../base/trace.ts';
 import { createSipFramer, type SipFramer } from '../wire/sip/framing.ts';
 import type { SipMessage, SipParseFailure } from '../wire/sip/message.ts';
 import { bracketed } from '../wire/sip/text.ts';
-import { type Path, type Port, transportLabel } from './path.ts';
+import { type SipPath, type SipPort, transportLabel } from './path.ts';
 import { traceSipMessage, traceSipText } from './trace.ts';
 import type { SipCountKind, SipTransportName } from './types.ts';
 
 const PING = '\r\n\r\n';
 const PONG = '\r\n';
 
-export interface ConnectionInit {
+export interface SipConnectionInit {
   readonly socket: Socket;
   readonly transport: SipTransportName;
   readonly remote: { readonly host: string; readonly port: number };
-  readonly port: Port;
+  readonly port: SipPort;
   readonly nowMs: () => number;
   readonly messageBytes: number;
   readonly queueBytes: number;
   readonly trace?: Trace | undefined;
   readonly count: (kind: SipCountKind, count: number) => void;
-  readonly onMessage: (message: SipMessage, connection: Connection) => void;
-  readonly onMalformed: (failure: SipParseFailure, connection: Connection) => void;
+  readonly onMessage: (message: SipMessage, connection: SipConnection) => void;
+  readonly onMalformed: (failure: SipParseFailure, connection: SipConnection) => void;
   /** `detail` is null if the peer closed the connection normally. */
-  readonly onEnd: (connection: Connection, detail: string | null) => void;
+  readonly onEnd: (connection: SipConnection, detail: string | null) => void;
 }
 
-export class Connection implements Path {
+export class SipConnection implements SipPath {
   readonly transport: SipTransportName;
   readonly isReliable = true;
   readonly via: string;
   readonly remote: { readonly host: string; readonly port: number };
-  readonly port: Port;
+  readonly port: SipPort;
   isOpen = true;
   isEstablished = false;
   /** Time of the last traffic in either direction. */
   activeAtMs: number;
   /** When the current incomplete message started, or null. */
   partialSinceMs: number | null = null;
-  readonly #init: ConnectionInit;
+  readonly #init: SipConnectionInit;
   readonly #framer: SipFramer;
   #messages = 0;
 
-  constructor(init: ConnectionInit) {
+  constructor(init: SipConnectionInit) {
     const { socket, transport, port, nowMs } = init;
     this.#init = init;
     this.transport = transport;

@@ -5,10 +5,10 @@
 import { createDigestClient, type DigestClient, strongestChallenge } from '../wire/sip/digest.ts';
 import { formatCredentials, parseAuthenticationInfo } from '../wire/sip/digest-text.ts';
 import { headerOf, type SipResponse } from '../wire/sip/message.ts';
-import type { OutgoingRequest } from './client-transactions.ts';
+import type { SipOutgoingRequest } from './client-transactions.ts';
 import type { SipAgentInit } from './types.ts';
 
-interface Known {
+interface KnownChallenge {
   readonly header: 'Authorization' | 'Proxy-Authorization';
   readonly realm: string;
   readonly nonce: string;
@@ -20,10 +20,10 @@ interface Known {
 /** Maximum number of realms that challenge one request. More indicate a loop. */
 const CHALLENGES_MAX = 4;
 
-export class Credentials {
+export class AgentCredentials {
   readonly #auth: SipAgentInit['auth'];
   readonly #random: () => number;
-  #known: readonly Known[] = [];
+  #known: readonly KnownChallenge[] = [];
 
   constructor(auth: SipAgentInit['auth'], random: () => number) {
     this.#auth = auth;
@@ -41,14 +41,14 @@ export class Credentials {
   }
 
   /** Records a challenge. Returns true if the request should be resent with the new `lines`. */
-  learn(request: OutgoingRequest, response: SipResponse): boolean {
+  learn(request: SipOutgoingRequest, response: SipResponse): boolean {
     if (this.#auth === null || request.challenges >= CHALLENGES_MAX) return false;
     const isProxy = response.status === 407;
     const challenge = strongestChallenge(response, isProxy ? 'proxy-authenticate' : 'www-authenticate');
     if (challenge === null || (this.#auth.realm !== undefined && this.#auth.realm !== challenge.realm)) return false;
     const header = isProxy ? 'Proxy-Authorization' : 'Authorization';
     const isForRegister = request.method === 'REGISTER';
-    const isSame = (known: Known): boolean =>
+    const isSame = (known: KnownChallenge): boolean =>
       known.header === header && known.realm === challenge.realm && (isProxy || known.isForRegister === isForRegister);
     const tried = this.#known.find(isSame);
     // Servers with single-use nonces challenge a repeated request with a new nonce.
@@ -62,7 +62,7 @@ export class Credentials {
   }
 
   /** Applies the server's nextnonce, if there is one (RFC 7616, 3.5). */
-  renew(request: OutgoingRequest, response: SipResponse): void {
+  renew(request: SipOutgoingRequest, response: SipResponse): void {
     if (this.#known.length === 0) return;
     for (const header of ['Authorization', 'Proxy-Authorization'] as const) {
       const value = headerOf(response, header === 'Authorization' ? 'authentication-info' : 'proxy-authentication-info');

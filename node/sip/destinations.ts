@@ -7,7 +7,7 @@ import { unbracketed } from '../wire/sip/text.ts';
 import { parseUri, type SipUri } from '../wire/sip/uri.ts';
 import type { SipTransportName } from './types.ts';
 
-export interface Destination {
+export interface SipDestination {
   readonly transport: SipTransportName;
   /** IP literal. */
   readonly host: string;
@@ -15,18 +15,18 @@ export interface Destination {
 }
 
 /** If there is no destination, `detail` has the reason. */
-export type OnDestination = (destination: Destination | null, detail: string) => void;
+export type OnDestination = (destination: SipDestination | null, detail: string) => void;
 
-export interface Destinations {
+export interface DestinationResolver {
   /** Calls back synchronously if the result is already known. */
   readonly resolve: (uri: string, done: OnDestination) => void;
 }
 
 /** Size of the URI cache, which would otherwise grow with every peer's Contact. */
-const KEPT_MAX = 10_000;
+const CACHE_SIZE_MAX = 10_000;
 
-export function createDestinations(lookup: (host: string) => Promise<string>, fallback: SipTransportName): Destinations {
-  const known = new Map<string, Destination>();
+export function createDestinationResolver(lookup: (host: string) => Promise<string>, fallback: SipTransportName): DestinationResolver {
+  const known = new Map<string, SipDestination>();
   const addresses = new Map<string, string>();
   const waiting = new Map<string, Array<(address: string | null, detail: string) => void>>();
 
@@ -38,12 +38,12 @@ export function createDestinations(lookup: (host: string) => Promise<string>, fa
       others.push(done);
       return;
     }
-    const asking = [done];
-    waiting.set(host, asking);
+    const waiters = [done];
+    waiting.set(host, waiters);
     const answer = (found: string | null, detail: string): void => {
       waiting.delete(host);
       if (found !== null) addresses.set(host, found);
-      for (const waiter of asking) waiter(found, detail);
+      for (const waiter of waiters) waiter(found, detail);
     };
     lookup(host).then(
       (found) => (isIP(found) === 0 ? answer(null, `${host}: resolved to an invalid address: ${found}`) : answer(found, '')),
@@ -63,7 +63,7 @@ export function createDestinations(lookup: (host: string) => Promise<string>, fa
       addressOf(unbracketed(uri.parameters.get('maddr') ?? uri.host), (host, detail) => {
         if (host === null) return done(null, detail);
         const destination = { transport, host, port };
-        if (known.size >= KEPT_MAX) known.clear();
+        if (known.size >= CACHE_SIZE_MAX) known.clear();
         known.set(text, destination);
         done(destination, '');
       });

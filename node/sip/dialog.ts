@@ -6,10 +6,10 @@ import { parseAddress } from '../wire/sip/address.ts';
 import { headerOf, type SipMessage, type SipRequest, type SipResponse } from '../wire/sip/message.ts';
 import { routedTarget, routeSetOf } from '../wire/sip/route.ts';
 import { splitList } from '../wire/sip/text.ts';
-import type { Correspondence } from './request-text.ts';
+import type { RequestAddressing } from './request-text.ts';
 
 /** The initial state of a dialog. */
-interface DialogParts {
+interface DialogState {
   readonly callId: string;
   readonly localTag: string;
   readonly remoteTag: string;
@@ -21,7 +21,7 @@ interface DialogParts {
   readonly routes: readonly string[];
 }
 
-export class Dialog implements Correspondence {
+export class SipDialog implements RequestAddressing {
   readonly callId: string;
   readonly localTag: string;
   readonly remoteTag: string;
@@ -39,7 +39,7 @@ export class Dialog implements Correspondence {
   hopUri: string;
   readonly #routes: readonly string[];
 
-  constructor(parts: DialogParts) {
+  constructor(parts: DialogState) {
     this.callId = parts.callId;
     this.localTag = parts.localTag;
     this.remoteTag = parts.remoteTag;
@@ -71,8 +71,12 @@ export class Dialog implements Correspondence {
 }
 
 /** Creates the caller's dialog from the INVITE and a response with a To tag. `fallback` is the target if the response has no Contact. */
-export function callerDialog(invite: Correspondence & { readonly localTag: string }, response: SipResponse, fallback: string): Dialog {
-  return new Dialog({
+export function callerDialog(
+  invite: RequestAddressing & { readonly localTag: string },
+  response: SipResponse,
+  fallback: string,
+): SipDialog {
+  return new SipDialog({
     callId: invite.callId,
     localTag: invite.localTag,
     remoteTag: response.toTag,
@@ -86,9 +90,9 @@ export function callerDialog(invite: Correspondence & { readonly localTag: strin
 }
 
 /** Creates the callee's dialog. Without a Contact, the From URI is the remote target. */
-export function calleeDialog(invite: SipRequest, localTag: string): Dialog {
+export function calleeDialog(invite: SipRequest, localTag: string): SipDialog {
   const target = contactUri(invite) ?? parseAddress(headerOf(invite, 'from') ?? '')?.uri ?? '';
-  return new Dialog({
+  return new SipDialog({
     callId: invite.callId,
     localTag,
     remoteTag: invite.fromTag,

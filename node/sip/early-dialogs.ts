@@ -4,14 +4,14 @@
 
 import { formatRAck, numberHeader } from '../wire/sip/headers.ts';
 import type { SipResponse } from '../wire/sip/message.ts';
-import type { ClientOwner, OutgoingRequest } from './client-transactions.ts';
-import { callerDialog, type Dialog } from './dialog.ts';
-import type { Identity } from './identity.ts';
+import type { ClientTransactionOwner, SipOutgoingRequest } from './client-transactions.ts';
+import { callerDialog, type SipDialog } from './dialog.ts';
+import type { AgentIdentity } from './identity.ts';
 import { newRequest } from './outgoing-request.ts';
-import { type Hop, transmit } from './transmit.ts';
+import { type SipHop, transmit } from './transmit.ts';
 
-interface Early {
-  readonly dialog: Dialog;
+interface EarlyDialog {
+  readonly dialog: SipDialog;
   rseq: number;
 }
 
@@ -19,14 +19,14 @@ interface Early {
 const FORKS_MAX = 32;
 
 /** The call that sent the INVITE. */
-type CallerOfMany = Hop & ClientOwner & { readonly localTag: string };
+type ForkingCall = SipHop & ClientTransactionOwner & { readonly localTag: string };
 
 export class EarlyDialogs {
-  readonly #identity: Identity;
-  readonly #call: CallerOfMany;
-  readonly #byTag = new Map<string, Early>();
+  readonly #identity: AgentIdentity;
+  readonly #call: ForkingCall;
+  readonly #byTag = new Map<string, EarlyDialog>();
 
-  constructor(identity: Identity, call: CallerOfMany) {
+  constructor(identity: AgentIdentity, call: ForkingCall) {
     this.#identity = identity;
     this.#call = call;
   }
@@ -52,13 +52,13 @@ export class EarlyDialogs {
     return true;
   }
 
-  #send(dialog: Dialog, request: OutgoingRequest): void {
+  #send(dialog: SipDialog, request: SipOutgoingRequest): void {
     const identity = this.#identity;
     transmit(identity.core, identity.port, dialog, request, identity.credentials('PRACK', dialog.requestUri, ''), this.#call);
   }
 
   /** Handles the response to a PRACK. Only a challenge needs action. */
-  onResponse(request: OutgoingRequest, response: SipResponse): void {
+  onResponse(request: SipOutgoingRequest, response: SipResponse): void {
     const { status } = response;
     const dialog = this.confirmed(response.toTag);
     if (dialog === null || (status !== 401 && status !== 407) || !this.#identity.learnChallenge(request, response)) return;
@@ -66,12 +66,12 @@ export class EarlyDialogs {
     this.#send(dialog, request);
   }
 
-  isPrack(request: OutgoingRequest): boolean {
+  isPrack(request: SipOutgoingRequest): boolean {
     return request.method === 'PRACK';
   }
 
   /** Returns this fork's early dialog, whose CSeq includes the PRACKs, or null. */
-  confirmed(remoteTag: string): Dialog | null {
+  confirmed(remoteTag: string): SipDialog | null {
     return this.#byTag.get(remoteTag)?.dialog ?? null;
   }
 }

@@ -1,6 +1,6 @@
 // Maps a final response, or the lack of one, to a failure with its cause and retry delay.
 
-import { parseRetryAfter } from '../wire/sip/headers.ts';
+import { parseSipRetryAfter } from '../wire/sip/headers.ts';
 import { headerOf, type SipResponse } from '../wire/sip/message.ts';
 import type { SipFailure, SipFailureCause } from './types.ts';
 
@@ -25,14 +25,14 @@ const causes: Readonly<Record<number, SipFailureCause>> = {
 };
 
 /** A 403 counts as an authentication failure only if the request had credentials. */
-export function causeOf(status: number, hasCredentials: boolean): SipFailureCause {
+export function sipCauseOf(status: number, hasCredentials: boolean): SipFailureCause {
   if (status === 403 && !hasCredentials) return 'rejected';
   return causes[status] ?? (status >= 500 && status < 600 ? 'server-error' : 'rejected');
 }
 
-export function failureOf(response: SipResponse, cause: SipFailureCause, atMs: number, startedAtMs: number): SipFailure {
+export function responseFailure(response: SipResponse, cause: SipFailureCause, atMs: number, startedAtMs: number): SipFailure {
   const retryAfter = headerOf(response, 'retry-after');
-  const seconds = retryAfter === undefined ? undefined : parseRetryAfter(retryAfter)?.seconds;
+  const seconds = retryAfter === undefined ? undefined : parseSipRetryAfter(retryAfter)?.seconds;
   return {
     cause,
     status: response.status,
@@ -43,7 +43,7 @@ export function failureOf(response: SipResponse, cause: SipFailureCause, atMs: n
   };
 }
 
-export const silence = (cause: SipFailureCause, reason: string, atMs: number, startedAtMs: number): SipFailure => ({
+export const noResponseFailure = (cause: SipFailureCause, reason: string, atMs: number, startedAtMs: number): SipFailure => ({
   cause,
   status: null,
   reason,

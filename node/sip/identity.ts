@@ -5,24 +5,24 @@ import { formatAddress } from '../wire/sip/address.ts';
 import { headerOf, type SipHeader, type SipResponse } from '../wire/sip/message.ts';
 import { bracketed } from '../wire/sip/text.ts';
 import { SDP_TYPE } from './body.ts';
-import type { ClientOwner, OutgoingRequest } from './client-transactions.ts';
-import type { Core } from './core.ts';
-import { Credentials } from './credentials.ts';
+import type { ClientTransactionOwner, SipOutgoingRequest } from './client-transactions.ts';
+import type { SipCore } from './core.ts';
+import { AgentCredentials } from './credentials.ts';
 import { callerDialog } from './dialog.ts';
 import { newRequest } from './outgoing-request.ts';
-import type { Port } from './path.ts';
+import type { SipPort } from './path.ts';
 import { headerLines, requestText } from './request-text.ts';
-import { transmit, transmitAlone } from './transmit.ts';
+import { transmit, transmitStatelessly } from './transmit.ts';
 import type { SipAgentInit } from './types.ts';
 
-export const METHODS = ['INVITE', 'ACK', 'CANCEL', 'BYE', 'OPTIONS', 'INFO', 'UPDATE', 'PRACK', 'MESSAGE'] as const;
+export const SUPPORTED_SIP_METHODS = ['INVITE', 'ACK', 'CANCEL', 'BYE', 'OPTIONS', 'INFO', 'UPDATE', 'PRACK', 'MESSAGE'] as const;
 
-const nobody: ClientOwner = { onResponse: () => {}, onNoResponse: () => {} };
+const ignoreResponses: ClientTransactionOwner = { onResponse: () => {}, onNoResponse: () => {} };
 
 /** It also takes over transactions whose call has ended, to handle late 2xx responses. */
-export class Identity implements ClientOwner {
-  readonly core: Core;
-  readonly port: Port;
+export class AgentIdentity implements ClientTransactionOwner {
+  readonly core: SipCore;
+  readonly port: SipPort;
   readonly init: SipAgentInit;
   readonly contactUri: string;
   /** The address for From and To headers, without a tag. */
@@ -38,16 +38,16 @@ export class Identity implements ClientOwner {
   readonly allowHeaders: readonly SipHeader[];
   readonly capabilityHeaders: readonly SipHeader[];
   /** Headers for 2xx responses to INVITE and UPDATE, and for provisional responses that create a dialog. */
-  readonly answerHeaders: readonly SipHeader[];
+  readonly responseHeaders: readonly SipHeader[];
   /** The calls in progress. */
   readonly calls = new Set<{ drop(): void; cut(): void }>();
-  readonly #credentials: Credentials;
+  readonly #credentials: AgentCredentials;
 
-  constructor(core: Core, port: Port, init: SipAgentInit) {
+  constructor(core: SipCore, port: SipPort, init: SipAgentInit) {
     this.core = core;
     this.port = port;
     this.init = init;
-    this.#credentials = new Credentials(init.auth, core.random);
+    this.#credentials = new AgentCredentials(init.auth, core.random);
     const { local } = port;
     const transport = core.transport === 'udp' ? '' : `;transport=${core.transport}`;
     this.contactUri = `sip:${init.contactUser}@${bracketed(local.host)}:${local.port}${transport}`;
@@ -55,7 +55,7 @@ export class Identity implements ClientOwner {
     const proxy = init.outboundProxy;
     this.routeLines = proxy !== null && /;lr(?:[;=?]|$)/i.test(proxy) ? `Route: <${proxy}>\r\n` : '';
     const contact = `<${this.contactUri}>`;
-    const allow = METHODS.join(', ');
+    const allow = SUPPORTED_SIP_METHODS.join(', ');
     const reliable = init.reliableProvisionals ?? 'off';
     const options = [...(reliable === 'off' ? [] : ['100rel']), ...(init.sessionTimer ? ['timer'] : [])].join(', ');
     this.lines = headerLines([['User-Agent', init.userAgentName], ...(init.headers ?? [])]);
@@ -70,7 +70,7 @@ export class Identity implements ClientOwner {
       { name: 'accept', value: SDP_TYPE },
       { name: 'server', value: init.userAgentName },
     ];
-    this.answerHeaders = [
+    this.responseHeaders = [
       { name: 'contact', value: contact },
       ...this.allowHeaders,
       { name: 'supported', value: extensions },
@@ -83,15 +83,15 @@ export class Identity implements ClientOwner {
   }
 
   /** Returns true if the request should be resent. */
-  learnChallenge(request: OutgoingRequest, response: SipResponse): boolean {
+  learnChallenge(request: SipOutgoingRequest, response: SipResponse): boolean {
     return this.#credentials.learn(request, response);
   }
 
-  noteSuccess(request: OutgoingRequest, response: SipResponse): void {
+  noteSuccess(request: SipOutgoingRequest, response: SipResponse): void {
     this.#credentials.renew(request, response);
   }
 
-  onResponse(request: OutgoingRequest, response: SipResponse): void {
+  onResponse(request: SipOutgoingRequest, response: SipResponse): void {
     if (request.method === 'INVITE' && response.status >= 200 && response.status < 300) this.dismiss(response);
   }
 
@@ -114,8 +114,10 @@ export class Identity implements ClientOwner {
     };
     const dialog = callerDialog(invite, response, this.init.aor);
     const acknowledge = this.credentials('ACK', dialog.requestUri, '') + lines;
-    transmitAlone(core, port, dialog, (path) => requestText('ACK', dialog, response.cseq, path, core.ids.branch(), acknowledge, '', ''));
+    transmitStatelessly(core, port, dialog, (path) =>
+      requestText('ACK', dialog, response.cseq, path, core.ids.branch(), acknowledge, '', ''),
+    );
     const bye = newRequest('BYE', ++dialog.localSeq, lines, '', '', core.clock.nowMs());
-    transmit(core, port, dialog, bye, this.credentials('BYE', dialog.requestUri, ''), nobody);
+    transmit(core, port, dialog, bye, this.credentials('BYE', dialog.requestUri, ''), ignoreResponses);
   }
 }

@@ -4,7 +4,7 @@
 
 import { BRANCH_COOKIE } from '../wire/sip/via.ts';
 
-export interface Ids {
+export interface SipIdGenerator {
   readonly branch: () => string;
   readonly tag: () => string;
   readonly callId: () => string;
@@ -18,16 +18,16 @@ const pairs: readonly string[] = Array.from({ length: 1024 }, (_, value) => `${D
 const digitsOf = (value: number): string =>
   (pairs[value >>> 22] as string) + (pairs[(value >>> 12) & 1023] as string) + (pairs[(value >>> 2) & 1023] as string) + DIGITS[value & 3];
 
-export function createIds(random: () => number): Ids {
+export function createSipIdGenerator(random: () => number): SipIdGenerator {
   const word = (): string => digitsOf((random() * 2 ** 32) >>> 0);
   const stack = word() + word();
   let branchStart = `${BRANCH_COOKIE}${stack}-`;
-  let given = 0;
+  let counter = 0;
   const number = (): string => {
-    given = (given + 1) >>> 0;
+    counter = (counter + 1) >>> 0;
     // The counter wraps about once a day at 10,000 calls per second. A new prefix keeps the branches unique.
-    if (given === 0) branchStart = `${BRANCH_COOKIE}${word()}${word()}-`;
-    return digitsOf(given);
+    if (counter === 0) branchStart = `${BRANCH_COOKIE}${word()}${word()}-`;
+    return digitsOf(counter);
   };
   return {
     branch: () => {

@@ -7,29 +7,29 @@ import { requestProblem, type ServerCapabilities } from '../wire/sip/request-che
 import { parseUri } from '../wire/sip/uri.ts';
 import { isMisrouted, responseTarget } from '../wire/sip/via.ts';
 import { writeResponse } from '../wire/sip/write.ts';
-import { PARTS_TYPE, SDP_TYPE } from './body.ts';
-import type { Core, StackAgent } from './core.ts';
-import { METHODS } from './identity.ts';
-import { IncomingCall } from './incoming-call.ts';
-import type { Path } from './path.ts';
+import { MULTIPART_TYPE, SDP_TYPE } from './body.ts';
+import type { SipCore, StackAgent } from './core.ts';
+import { SUPPORTED_SIP_METHODS } from './identity.ts';
+import { SipAnsweringCall } from './incoming-call.ts';
+import type { SipPath } from './path.ts';
 import type { ServerTransaction } from './server-transactions.ts';
 
 /** MESSAGE and INFO may carry any body. All other requests may carry only a session description. */
 const capabilities: ServerCapabilities = {
   role: 'endpoint',
-  methods: METHODS,
+  methods: SUPPORTED_SIP_METHODS,
   extensions: ['100rel', 'timer'],
-  contentTypes: [SDP_TYPE, PARTS_TYPE],
+  contentTypes: [SDP_TYPE, MULTIPART_TYPE],
   schemes: ['sip', 'sips', 'tel'],
 };
 
-export function onMalformed(core: Core, failure: SipParseFailure, path: Path): void {
+export function handleMalformedMessage(core: SipCore, failure: SipParseFailure, path: SipPath): void {
   core.count(`malformed-${failure.kind}`, 1);
-  const { partial, answer } = failure;
-  if (partial !== null && answer !== null && partial.method !== 'ACK') answerAlone(core, partial, path, answer);
+  const { partial, responseStatus } = failure;
+  if (partial !== null && responseStatus !== null && partial.method !== 'ACK') respondStatelessly(core, partial, path, responseStatus);
 }
 
-export function onMessage(core: Core, message: SipMessage, path: Path, atMs: number): void {
+export function dispatchSipMessage(core: SipCore, message: SipMessage, path: SipPath, atMs: number): void {
   if (message.kind === 'response') {
     if (isMisrouted(message) || !core.clients.receive(message, atMs)) core.count('stray-response', 1);
     return;
@@ -37,19 +37,19 @@ export function onMessage(core: Core, message: SipMessage, path: Path, atMs: num
   if (core.servers.absorb(message, atMs)) return;
   if (message.method === 'ACK') return onAck(core, message, atMs);
   const transaction = core.servers.serve(message, path, responsePath(message, path));
-  if (transaction === null) return answerAlone(core, message, path, 503);
+  if (transaction === null) return respondStatelessly(core, message, path, 503);
   serve(core, message, transaction, path, atMs);
 }
 
 /** Responds statelessly, so each retransmission gets a new response. */
-function answerAlone(core: Core, request: SipRequest, path: Path, status: number): void {
+function respondStatelessly(core: SipCore, request: SipRequest, path: SipPath, status: number): void {
   const { remote } = path;
   const response = writeResponse(request, { status, receivedHost: remote.host, rport: remote.port, toTag: core.ids.tag() });
   if (!responsePath(request, path).send(response)) core.count('send-failed', 1);
 }
 
 /** RFC 3261, 18.2.2; RFC 3581, 4. */
-function responsePath(request: SipRequest, path: Path): Path {
+function responsePath(request: SipRequest, path: SipPath): SipPath {
   if (path.isReliable) return path;
   const { host, port } = responseTarget(request.via, path.remote);
   const isSame = (host === path.remote.host && port === path.remote.port) || isIP(host) !== isIP(path.remote.host);
@@ -62,7 +62,7 @@ function responsePath(request: SipRequest, path: Path): Path {
   }
 }
 
-function onAck(core: Core, request: SipRequest, atMs: number): void {
+function onAck(core: SipCore, request: SipRequest, atMs: number): void {
   const call = core.calls.get(request.toTag);
   const isOurs = call !== undefined && call.callId === request.callId && call.dialogWith(request.fromTag) !== null;
   if (!isOurs) core.count('stray-ack', 1);
@@ -70,45 +70,45 @@ function onAck(core: Core, request: SipRequest, atMs: number): void {
   else if (!call.onAck(request, atMs)) core.count('retransmission-received', 1);
 }
 
-function serve(core: Core, request: SipRequest, transaction: ServerTransaction, path: Path, atMs: number): void {
-  const refuse = (status: number, headers?: readonly SipHeader[], reason?: string): void =>
+function serve(core: SipCore, request: SipRequest, transaction: ServerTransaction, path: SipPath, atMs: number): void {
+  const respond = (status: number, headers?: readonly SipHeader[], reason?: string): void =>
     core.servers.respond(transaction, { status, reason, headers, toTag: core.ids.tag() });
   if (request.method === 'CANCEL') return serveCancel(core, request, transaction, atMs);
-  const isFree = request.method === 'INFO' || request.method === 'MESSAGE' || request.method === 'BYE';
-  const problem = isFree ? null : requestProblem(request, capabilities);
-  if (problem !== null) return refuse(problem.status, problem.headers, problem.reason);
+  const acceptsAnyBody = request.method === 'INFO' || request.method === 'MESSAGE' || request.method === 'BYE';
+  const problem = acceptsAnyBody ? null : requestProblem(request, capabilities);
+  if (problem !== null) return respond(problem.status, problem.headers, problem.reason);
   if (request.toTag !== '') {
     const call = core.calls.get(request.toTag);
     const dialog = call?.callId === request.callId ? call.dialogWith(request.fromTag) : null;
     if (call !== undefined && dialog !== null) return call.serve(dialog, request, transaction, atMs);
     // A request that matches only part of a dialog's identity counts as forged.
     core.count(call === undefined ? 'stray-request' : 'forged', 1);
-    return refuse(481);
+    return respond(481);
   }
   const agent = agentOf(core, request, path);
   switch (request.method) {
     case 'OPTIONS':
       if (agent === null && hasUser(request.uri)) break;
-      return refuse(200, (agent ?? firstAgent(core))?.capabilityHeaders);
+      return respond(200, (agent ?? firstAgent(core))?.capabilityHeaders);
     case 'INVITE':
       if (agent === null) break;
       return agent.onInvite(request, transaction, atMs);
     case 'MESSAGE':
       if (agent === null) break;
-      refuse(200);
+      respond(200);
       agent.onMessage(request);
       return;
     default:
       // Other methods make sense only within a dialog.
       core.count('stray-request', 1);
-      return refuse(481);
+      return respond(481);
   }
   core.count('stray-request', 1);
-  refuse(404);
+  respond(404);
 }
 
 /** Returns the agent that owns the socket, or else the one named in the Request-URI. */
-function agentOf(core: Core, request: SipRequest, path: Path): StackAgent | null {
+function agentOf(core: SipCore, request: SipRequest, path: SipPath): StackAgent | null {
   const own = core.agentOfPort.get(path.port);
   if (own !== undefined) return own;
   const uri = parseUri(request.uri);
@@ -120,12 +120,12 @@ const hasUser = (text: string): boolean => {
   return uri?.kind === 'sip' && uri.user !== null;
 };
 
-const firstAgent = (core: Core): StackAgent | null => {
+const firstAgent = (core: SipCore): StackAgent | null => {
   for (const agent of core.agents.values()) return agent;
   return null;
 };
 
-function serveCancel(core: Core, request: SipRequest, transaction: ServerTransaction, atMs: number): void {
+function serveCancel(core: SipCore, request: SipRequest, transaction: ServerTransaction, atMs: number): void {
   const invite = core.servers.inviteOf(request);
   if (invite === undefined) {
     core.count('stray-request', 1);
@@ -133,8 +133,8 @@ function serveCancel(core: Core, request: SipRequest, transaction: ServerTransac
     return;
   }
   const { owner } = invite;
-  const call = owner instanceof IncomingCall ? owner : null;
+  const call = owner instanceof SipAnsweringCall ? owner : null;
   core.servers.respond(transaction, { status: 200, toTag: call?.localTag ?? core.ids.tag() });
   if (call !== null) return call.onCancel(headerOf(request, 'reason') ?? '', atMs);
-  core.calls.get(request.toTag)?.onOfferCancelled(invite);
+  core.calls.get(request.toTag)?.onOfferCanceled(invite);
 }

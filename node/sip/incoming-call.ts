@@ -6,35 +6,35 @@ import { addressHeader, headerValues, parseRAck } from '../wire/sip/headers.ts';
 import { headerOf, type SipHeader, type SipRequest } from '../wire/sip/message.ts';
 import { reasonPhrase } from '../wire/sip/reasons.ts';
 import { sdpHeaders, sdpOf } from './body.ts';
-import { Call } from './call.ts';
-import type { Dialog } from './dialog.ts';
-import { causeOf } from './failure.ts';
-import type { Identity } from './identity.ts';
+import { BaseSipCall } from './call.ts';
+import type { SipDialog } from './dialog.ts';
+import { sipCauseOf } from './failure.ts';
+import type { AgentIdentity } from './identity.ts';
 import { NEVER } from './machine.ts';
-import { type Repeat, repeatProvisional, repeatWakeAtMs, stepRepeat } from './repeat.ts';
+import { type Retransmission, retransmissionWakeAtMs, startProvisionalRetransmission, stepRetransmission } from './repeat.ts';
 import type { ServerTransaction } from './server-transactions.ts';
-import type { SessionReply } from './session-timer.ts';
-import type { CallListener, HeaderPair, IncomingCall as IncomingCallFace } from './types.ts';
+import type { SessionTimerDecision } from './session-timer.ts';
+import type { HeaderPair, SipIncomingCall as IncomingCallFace, SipEventListener } from './types.ts';
 
-interface Ring {
+interface ProvisionalResponse {
   readonly status: number;
   readonly sdp: string;
   readonly isReliable: boolean;
 }
 
-export class IncomingCall extends Call implements IncomingCallFace {
+export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
   readonly direction = 'in';
   readonly remoteUri: string;
   readonly request: SipRequest;
   readonly sdp: string | null;
   readonly #invite: ServerTransaction;
-  readonly #timer: SessionReply;
+  readonly #timer: SessionTimerDecision;
   readonly #mergeKey: string;
   readonly #reliability: 'none' | 'supported' | 'required';
   #rseq = 0;
   /** The reliable provisional response that awaits its PRACK. */
-  #unacknowledged: { readonly rseq: number; readonly repeat: Repeat } | null = null;
-  #waitingRings: Ring[] = [];
+  #unacknowledged: { readonly rseq: number; readonly repeat: Retransmission } | null = null;
+  #waitingRings: ProvisionalResponse[] = [];
   #waitingAnswer: string | null = null;
   #isAnswered = false;
   #answeredAtMs = 0;
@@ -43,11 +43,11 @@ export class IncomingCall extends Call implements IncomingCallFace {
 
   /** `dialogOf` is a function, because the dialog needs the call's `localTag`. */
   constructor(
-    identity: Identity,
+    identity: AgentIdentity,
     request: SipRequest,
     invite: ServerTransaction,
-    dialogOf: (localTag: string) => Dialog,
-    timer: SessionReply,
+    dialogOf: (localTag: string) => SipDialog,
+    timer: SessionTimerDecision,
     mergeKey: string,
     atMs: number,
   ) {
@@ -67,7 +67,7 @@ export class IncomingCall extends Call implements IncomingCallFace {
     invite.owner = this;
   }
 
-  listen(onEvent: CallListener): void {
+  listen(onEvent: SipEventListener): void {
     this.listener = onEvent;
   }
 
@@ -78,14 +78,14 @@ export class IncomingCall extends Call implements IncomingCallFace {
     else this.#ring(ring);
   }
 
-  #ring({ status, sdp, isReliable }: Ring): void {
-    const headers: SipHeader[] = [...this.identity.answerHeaders];
+  #ring({ status, sdp, isReliable }: ProvisionalResponse): void {
+    const headers: SipHeader[] = [...this.identity.responseHeaders];
     if (sdp !== '') headers.push(...sdpHeaders);
     if (isReliable) {
       // Starts low enough that it cannot overflow (RFC 3262, 3).
       this.#rseq = this.#rseq === 0 ? 1 + Math.floor(this.core.random() * 2 ** 30) : this.#rseq + 1;
       headers.push({ name: 'require', value: '100rel' }, { name: 'rseq', value: String(this.#rseq) });
-      this.#unacknowledged = { rseq: this.#rseq, repeat: repeatProvisional(this.core.clock.nowMs(), this.core.timers) };
+      this.#unacknowledged = { rseq: this.#rseq, repeat: startProvisionalRetransmission(this.core.clock.nowMs(), this.core.timers) };
     }
     this.core.servers.respond(this.#invite, { status, headers, body: sdp, toTag: this.localTag });
     this.rearm();
@@ -125,10 +125,10 @@ export class IncomingCall extends Call implements IncomingCallFace {
     if (this.phase !== 'early' || this.#isAnswered) return;
     const more = headers.map(([name, value]) => ({ name: name.toLowerCase(), value }));
     this.core.servers.respond(this.#invite, { status, reason, headers: more, toTag: this.localTag });
-    this.#fail(status, reason, causeOf(status, false), this.core.clock.nowMs());
+    this.#fail(status, reason, sipCauseOf(status, false), this.core.clock.nowMs());
   }
 
-  #fail(status: number | null, reason: string, cause: ReturnType<typeof causeOf>, atMs: number): void {
+  #fail(status: number | null, reason: string, cause: ReturnType<typeof sipCauseOf>, atMs: number): void {
     this.finish({ kind: 'failed', cause, status, reason, retryAfterMs: null, atMs, responseMs: atMs - this.startedAtMs });
   }
 
@@ -175,13 +175,13 @@ export class IncomingCall extends Call implements IncomingCallFace {
   }
 
   override wakeAtMs(): number {
-    return Math.min(super.wakeAtMs(), this.#unacknowledged === null ? NEVER : repeatWakeAtMs(this.#unacknowledged.repeat));
+    return Math.min(super.wakeAtMs(), this.#unacknowledged === null ? NEVER : retransmissionWakeAtMs(this.#unacknowledged.repeat));
   }
 
   override onWake(nowMs: number): void {
     if (this.#unacknowledged !== null && this.phase === 'early') {
-      const what = stepRepeat(this.#unacknowledged.repeat, nowMs);
-      if (what === 'send') this.core.servers.repeat(this.#invite);
+      const what = stepRetransmission(this.#unacknowledged.repeat, nowMs);
+      if (what === 'send') this.core.servers.retransmit(this.#invite);
       // Without a PRACK, the INVITE is rejected with a 5xx (RFC 3262, 3).
       if (what === 'give-up') {
         this.core.servers.respond(this.#invite, { status: 504, toTag: this.localTag });

@@ -2,14 +2,14 @@
 // refreshed (EC2 after 30 to 180 s), and incoming calls would then be dropped. Like many phones, the stack sends CRLF CRLF, which
 // a server ignores (RFC 3261, 7.5). Registrations that share a socket and a registrar share one keep-alive.
 
-import type { Core } from './core.ts';
-import type { Path } from './path.ts';
+import type { SipCore } from './core.ts';
+import type { SipPath } from './path.ts';
 
 /** The interval that RFC 5626, 4.4.2 recommends for UDP. */
 const INTERVAL_MS_MIN = 24_000;
 const INTERVAL_MS_MAX = 29_000;
 
-export function startKeepAlive(core: Core, path: Path): void {
+export function startKeepAlive(core: SipCore, path: SipPath): void {
   const atMs = core.clock.nowMs() + INTERVAL_MS_MIN + core.random() * (INTERVAL_MS_MAX - INTERVAL_MS_MIN);
   const timer = core.clock.at(atMs, () => {
     path.send('\r\n\r\n');
@@ -18,7 +18,7 @@ export function startKeepAlive(core: Core, path: Path): void {
   core.keepAlives.set(path, timer);
 }
 
-export function stopKeepAlive(core: Core, path: Path): void {
+export function stopKeepAlive(core: SipCore, path: SipPath): void {
   const timer = core.keepAlives.get(path);
   if (timer !== undefined) core.clock.cancel(timer);
   core.keepAlives.delete(path);

@@ -34,13 +34,13 @@ export const GONE = 32;
 /** Send 100 Trying, because the transaction user took longer than 200 ms (17.2.1). */
 export const TRYING = 64;
 
-export interface Machine {
+export interface TransactionMachine {
   readonly machine: MachineName;
   state: MachineState;
   readonly isReliable: boolean;
   /** Timers A, E and G, and a server's 100 Trying. Infinity when off. */
-  repeatAtMs: number;
-  repeatGapMs: number;
+  retransmitAtMs: number;
+  retransmitIntervalMs: number;
   /** Timers B, D, F, H, I, J, K, L and M. Infinity when off. */
   endAtMs: number;
 }
@@ -51,29 +51,29 @@ export const NEVER = Number.POSITIVE_INFINITY;
 export const defaultTimers: SipTimers = { t1Ms: 500, t2Ms: 4000, t4Ms: 5000 };
 
 /** 64 * T1: timers B, F, H, J, L and M, and the timeouts of RFC 3262 and of section 9.1. */
-export const patienceMs = (timers: SipTimers): number => 64 * timers.t1Ms;
+export const transactionTimeoutMs = (timers: SipTimers): number => 64 * timers.t1Ms;
 
 /** Timer D: 32 s over UDP. It is shorter only if T1 is below its default, as in tests. */
-export const absorbMs = (timers: SipTimers): number => Math.min(32_000, 64 * timers.t1Ms);
+export const timerDMs = (timers: SipTimers): number => Math.min(32_000, 64 * timers.t1Ms);
 
-export const wakeAtMs = (machine: Machine): number => Math.min(machine.repeatAtMs, machine.endAtMs);
+export const wakeAtMs = (machine: TransactionMachine): number => Math.min(machine.retransmitAtMs, machine.endAtMs);
 
-export function terminate(machine: Machine): typeof GONE {
+export function terminate(machine: TransactionMachine): typeof GONE {
   machine.state = 'terminated';
-  machine.repeatAtMs = NEVER;
+  machine.retransmitAtMs = NEVER;
   machine.endAtMs = NEVER;
   return GONE;
 }
 
 /** Enters a state that only waits for its timer to expire. */
-export function linger(machine: Machine, state: MachineState, endAtMs: number): void {
+export function linger(machine: TransactionMachine, state: MachineState, endAtMs: number): void {
   machine.state = state;
-  machine.repeatAtMs = NEVER;
+  machine.retransmitAtMs = NEVER;
   machine.endAtMs = endAtMs;
 }
 
 /** Doubles the retransmission interval, up to `intervalMsMax`, and schedules the next retransmission. */
-export function repeatLater(machine: Machine, nowMs: number, gapMsMax: number): void {
-  machine.repeatGapMs = Math.min(machine.repeatGapMs * 2, gapMsMax);
-  machine.repeatAtMs = nowMs + machine.repeatGapMs;
+export function scheduleRetransmit(machine: TransactionMachine, nowMs: number, intervalMsMax: number): void {
+  machine.retransmitIntervalMs = Math.min(machine.retransmitIntervalMs * 2, intervalMsMax);
+  machine.retransmitAtMs = nowMs + machine.retransmitIntervalMs;
 }

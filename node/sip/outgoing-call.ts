@@ -8,26 +8,26 @@ import { headerOf, type SipResponse } from '../wire/sip/message.ts';
 import { unbracketed } from '../wire/sip/text.ts';
 import { parseUri } from '../wire/sip/uri.ts';
 import { SDP_TYPE, sdpOf } from './body.ts';
-import { Call } from './call.ts';
-import type { OutgoingRequest } from './client-transactions.ts';
-import type { Core } from './core.ts';
+import { BaseSipCall } from './call.ts';
+import type { SipOutgoingRequest } from './client-transactions.ts';
+import type { SipCore } from './core.ts';
 import { derivedRequest } from './derived-request.ts';
-import { callerDialog, contactUri, type Dialog } from './dialog.ts';
+import { callerDialog, contactUri, type SipDialog } from './dialog.ts';
 import { EarlyDialogs } from './early-dialogs.ts';
-import { causeOf, failureOf, silence } from './failure.ts';
-import type { Identity } from './identity.ts';
-import { NEVER, patienceMs } from './machine.ts';
+import { noResponseFailure, responseFailure, sipCauseOf } from './failure.ts';
+import type { AgentIdentity } from './identity.ts';
+import { NEVER, transactionTimeoutMs } from './machine.ts';
 import { newRequest } from './outgoing-request.ts';
 import { headerLine, headerLines } from './request-text.ts';
-import { sessionLines, sessionOfAnswer } from './session-timer.ts';
-import { type Hop, transmit } from './transmit.ts';
-import type { InviteInit, NoResponseCause, OutgoingCall as OutgoingCallFace, SipFailure, SipFailureCause } from './types.ts';
+import { sessionTimerLines, sessionTimerOfResponse } from './session-timer.ts';
+import { type SipHop, transmit } from './transmit.ts';
+import type { InviteInit, NoResponseCause, SipOutgoingCall as OutgoingCallFace, SipFailure, SipFailureCause } from './types.ts';
 
 const REDIRECTS_MAX = 5;
 /** Maximum number of forks whose SDP is kept. More indicate a broken peer. */
 const FORKS_MAX = 32;
 
-export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
+export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, SipHop {
   readonly direction = 'out';
   readonly remoteUri: string;
   readonly from: string;
@@ -37,20 +37,20 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
   hopUri: string;
 
   readonly #init: InviteInit;
-  #invite: OutgoingRequest;
+  #invite: SipOutgoingRequest;
   #early: EarlyDialogs | null = null;
   #earlySdp: string | null = null;
   /** SDP of unreliable provisional responses, by To tag. The first one of each fork is its answer (13.2.1). */
-  readonly #looseSdp = new Map<string, string>();
+  readonly #unreliableSdp = new Map<string, string>();
   #isTrying = false;
-  #isCancelled = false;
+  #isCanceled = false;
   #cancelReason: string | undefined;
   #cancelEndAtMs = NEVER;
   #redirectsLeft: number;
   /** Redirect targets not tried yet. */
   #targets: string[] | null = null;
 
-  constructor(identity: Identity, init: InviteInit) {
+  constructor(identity: AgentIdentity, init: InviteInit) {
     super(identity, identity.core.ids.callId(), init.dueMs ?? identity.core.clock.nowMs());
     this.#init = init;
     this.listener = init.onEvent;
@@ -75,13 +75,13 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
   #failSoon(cause: SipFailureCause, reason: string): void {
     this.#invite.isDropped = true;
     const { clock } = this.core;
-    clock.at(clock.nowMs(), () => this.#fail(silence(cause, reason, clock.nowMs(), this.startedAtMs)));
+    clock.at(clock.nowMs(), () => this.#fail(noResponseFailure(cause, reason, clock.nowMs(), this.startedAtMs)));
   }
 
-  #newInvite(cseq: number): OutgoingRequest {
+  #newInvite(cseq: number): SipOutgoingRequest {
     const { identity } = this;
     const wish = identity.init.sessionTimer ?? null;
-    const timer = wish === null ? '' : sessionLines(wish, Math.max(wish.expiresS, this.demandedS));
+    const timer = wish === null ? '' : sessionTimerLines(wish, Math.max(wish.expiresS, this.demandedS));
     const lines = headerLines(this.#init.headers) + timer + identity.inviteLines + identity.reliableLines;
     return newRequest('INVITE', cseq, lines, SDP_TYPE, this.localSdp, this.startedAtMs);
   }
@@ -93,38 +93,38 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
   }
 
   /** Retries the INVITE with the next CSeq in a new transaction (8.1.3.5). */
-  #again(request: OutgoingRequest): void {
+  #retry(request: SipOutgoingRequest): void {
     request.cseq++;
     request.transaction = null;
     this.#invite = request;
     this.#send();
   }
 
-  override onResponse(request: OutgoingRequest, response: SipResponse, atMs: number): void {
+  override onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     if (request.method === 'CANCEL') return;
     if (request !== this.#invite) {
       if (this.#early?.isPrack(request) === true) return this.#early.onResponse(request, response);
       return super.onResponse(request, response, atMs);
     }
     const { status } = response;
-    if (this.phase !== 'early') this.#onLateAnswer(request, response, atMs);
+    if (this.phase !== 'early') this.#onExtra2xx(request, response, atMs);
     else if (status < 200) this.#onProvisional(response, atMs);
-    else if (status < 300) this.#onAnswer(request, response, atMs);
-    else this.#onRefusal(request, response, atMs);
+    else if (status < 300) this.#onSuccessResponse(request, response, atMs);
+    else this.#onFailureResponse(request, response, atMs);
   }
 
-  override onNoResponse(request: OutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void {
+  override onNoResponse(request: SipOutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void {
     if (request.method === 'CANCEL' || this.#early?.isPrack(request) === true) return;
     if (request !== this.#invite) return super.onNoResponse(request, cause, detail, atMs);
     if (this.phase !== 'early') return;
     if (this.#tryNext()) return;
-    this.#fail(silence(this.#isCancelled ? 'cancelled' : cause, detail, atMs, this.startedAtMs));
+    this.#fail(noResponseFailure(this.#isCanceled ? 'cancelled' : cause, detail, atMs, this.startedAtMs));
   }
 
   #onProvisional(response: SipResponse, atMs: number): void {
     const { status } = response;
     const responseMs = atMs - this.startedAtMs;
-    if (this.#isCancelled) return this.#sendCancel();
+    if (this.#isCanceled) return this.#sendCancel();
     if (status === 100) {
       if (!this.#isTrying) this.emit({ kind: 'trying', atMs, responseMs });
       this.#isTrying = true;
@@ -138,12 +138,12 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
     }
     const sdp = sdpOf(response);
     if (isReliable && sdp !== null) this.#earlySdp = sdp;
-    else if (sdp !== null && this.#looseSdp.size < FORKS_MAX && !this.#looseSdp.has(response.toTag))
-      this.#looseSdp.set(response.toTag, sdp);
+    else if (sdp !== null && this.#unreliableSdp.size < FORKS_MAX && !this.#unreliableSdp.has(response.toTag))
+      this.#unreliableSdp.set(response.toTag, sdp);
     this.emit({ kind: 'ringing', status, isReliable, sdp, atMs, responseMs });
   }
 
-  #onAnswer(request: OutgoingRequest, response: SipResponse, atMs: number): void {
+  #onSuccessResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     const dialog = this.#early?.confirmed(response.toTag) ?? null;
     if (dialog === null) this.dialog = callerDialog(this, response, this.requestUri);
     else {
@@ -155,11 +155,11 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
     this.acknowledge(request.cseq);
     this.identity.noteSuccess(request, response);
     const responseMs = atMs - this.startedAtMs;
-    const sdp = sdpOf(response) ?? this.#earlySdp ?? this.#looseSdp.get(response.toTag) ?? null;
-    if (this.#isCancelled) return this.#regret(response, 'cancelled', atMs);
-    if (sdp === null) return this.#regret(response, 'protocol', atMs, 'answered without a session description');
+    const sdp = sdpOf(response) ?? this.#earlySdp ?? this.#unreliableSdp.get(response.toTag) ?? null;
+    if (this.#isCanceled) return this.#abortEstablished(response, 'cancelled', atMs);
+    if (sdp === null) return this.#abortEstablished(response, 'protocol', atMs, 'answered without a session description');
     if (this.identity.init.sessionTimer) {
-      this.session = sessionOfAnswer(response, atMs);
+      this.session = sessionTimerOfResponse(response, atMs);
       this.peerAllowsUpdate = headerOf(response, 'allow')?.includes('UPDATE') ?? false;
     }
     this.rearm();
@@ -167,39 +167,39 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
   }
 
   /** Hangs up an unwanted established call immediately, and reports it as failed. */
-  #regret(response: SipResponse, cause: SipFailureCause, atMs: number, reason = response.reason): void {
-    this.#regretted = { ...failureOf(response, cause, atMs, this.startedAtMs), reason };
+  #abortEstablished(response: SipResponse, cause: SipFailureCause, atMs: number, reason = response.reason): void {
+    this.#abortFailure = { ...responseFailure(response, cause, atMs, this.startedAtMs), reason };
     this.bye('local', '', this.#cancelReason);
   }
 
-  #regretted: SipFailure | null = null;
+  #abortFailure: SipFailure | null = null;
 
   override endEvent(atMs: number, responseMs: number | null) {
-    return this.#regretted === null ? super.endEvent(atMs, responseMs) : ({ kind: 'failed', ...this.#regretted } as const);
+    return this.#abortFailure === null ? super.endEvent(atMs, responseMs) : ({ kind: 'failed', ...this.#abortFailure } as const);
   }
 
   /** Handles a further 2xx: a retransmission whose ACK was lost, or a response from another fork. */
-  #onLateAnswer(request: OutgoingRequest, response: SipResponse, atMs: number): void {
+  #onExtra2xx(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     if (response.status < 200 || response.status >= 300) return;
     if (response.toTag === this.dialog?.remoteTag) super.onResponse(request, response, atMs);
     else this.identity.dismiss(response);
   }
 
-  #onRefusal(request: OutgoingRequest, response: SipResponse, atMs: number): void {
+  #onFailureResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     const { status } = response;
-    if (!this.#isCancelled) {
-      if ((status === 401 || status === 407) && this.identity.learnChallenge(request, response)) return this.#again(request);
+    if (!this.#isCanceled) {
+      if ((status === 401 || status === 407) && this.identity.learnChallenge(request, response)) return this.#retry(request);
       if (status === 422 && this.identity.init.sessionTimer && this.lengthenSession(response)) {
         const next = this.#newInvite(request.cseq);
         next.challenges = request.challenges;
-        return this.#again(next);
+        return this.#retry(next);
       }
       if (status < 400) this.#addTargets(response);
       if (status < 600 && this.#tryNext()) return;
     }
-    let cause = this.#isCancelled ? 'cancelled' : causeOf(status, request.challenges > 0);
+    let cause = this.#isCanceled ? 'cancelled' : sipCauseOf(status, request.challenges > 0);
     if (status < 400 && this.#redirectsLeft < 0) cause = 'redirect-limit';
-    this.#fail(failureOf(response, cause, atMs, this.startedAtMs));
+    this.#fail(responseFailure(response, cause, atMs, this.startedAtMs));
   }
 
   /** Adds redirect targets in order of q-value (8.1.3.4). */
@@ -212,13 +212,13 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
 
   #tryNext(): boolean {
     const target = this.#targets?.shift();
-    if (target === undefined || this.#isCancelled || --this.#redirectsLeft < 0) return false;
+    if (target === undefined || this.#isCanceled || --this.#redirectsLeft < 0) return false;
     this.requestUri = target;
     if (this.identity.init.outboundProxy === null || isDirect(this.core, target)) {
       this.hopUri = target;
       this.routeLines = '';
     }
-    this.#again(this.#newInvite(this.#invite.cseq));
+    this.#retry(this.#newInvite(this.#invite.cseq));
     return true;
   }
 
@@ -228,8 +228,8 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
 
   override hangUp(reason?: string): void {
     if (this.phase === 'established') return this.bye('local', reason ?? '', reason);
-    if (this.phase !== 'early' || this.#isCancelled) return;
-    this.#isCancelled = true;
+    if (this.phase !== 'early' || this.#isCanceled) return;
+    this.#isCanceled = true;
     this.#cancelReason = reason;
     const { transaction } = this.#invite;
     if (transaction?.state === 'proceeding') this.#sendCancel();
@@ -249,7 +249,7 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
       text = text.replace('Content-Length', `${headerLine('Reason', this.#cancelReason)}Content-Length`);
     const nowMs = clock.nowMs();
     clients.start(transaction.key, text, transaction.path, this, newRequest('CANCEL', this.#invite.cseq, '', '', '', nowMs));
-    this.#cancelEndAtMs = nowMs + patienceMs(timers);
+    this.#cancelEndAtMs = nowMs + transactionTimeoutMs(timers);
     this.rearm();
   }
 
@@ -261,10 +261,10 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
     if (this.#cancelEndAtMs > nowMs) return super.onWake(nowMs);
     // A canceled INVITE with no final response counts as canceled (9.1).
     if (this.#invite.transaction !== null) this.core.clients.abandon(this.#invite.transaction);
-    this.#fail(silence('cancelled', 'no final response', nowMs, this.startedAtMs));
+    this.#fail(noResponseFailure('cancelled', 'no final response', nowMs, this.startedAtMs));
   }
 
-  override dialogWith(remoteTag: string): Dialog | null {
+  override dialogWith(remoteTag: string): SipDialog | null {
     return super.dialogWith(remoteTag) ?? this.#early?.confirmed(remoteTag) ?? null;
   }
 
@@ -281,7 +281,7 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
  * A redirect to an allowed IP address is followed directly. A hostname goes through the proxy, which may be the only
  * one able to resolve it.
  */
-function isDirect(core: Core, target: string): boolean {
+function isDirect(core: SipCore, target: string): boolean {
   const uri = parseUri(target);
   const host = uri?.kind === 'sip' ? unbracketed(uri.host) : '';
   if (uri?.kind !== 'sip' || isIP(host) === 0) return false;

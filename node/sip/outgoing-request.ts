@@ -1,6 +1,6 @@
 // Creates the record of an outgoing request. All records have the same shape, which keeps V8's inline caches monomorphic.
 
-import type { OutgoingRequest } from './client-transactions.ts';
+import type { SipOutgoingRequest } from './client-transactions.ts';
 
 export const newRequest = (
   method: string,
@@ -10,7 +10,7 @@ export const newRequest = (
   body: string,
   startedAtMs: number,
   isRefresh = false,
-): OutgoingRequest => ({
+): SipOutgoingRequest => ({
   method,
   cseq,
   lines,

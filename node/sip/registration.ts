@@ -7,44 +7,44 @@ import { contactsOf, numberHeader } from '../wire/sip/headers.ts';
 import type { SipResponse } from '../wire/sip/message.ts';
 import { parseUri } from '../wire/sip/uri.ts';
 import { isSameUri } from '../wire/sip/uri-compare.ts';
-import type { ClientOwner, OutgoingRequest } from './client-transactions.ts';
-import type { Bound } from './core.ts';
-import { causeOf, failureOf, silence } from './failure.ts';
-import type { Identity } from './identity.ts';
+import type { ClientTransactionOwner, SipOutgoingRequest } from './client-transactions.ts';
+import type { PathBinding } from './core.ts';
+import { noResponseFailure, responseFailure, sipCauseOf } from './failure.ts';
+import type { AgentIdentity } from './identity.ts';
 import { startKeepAlive, stopKeepAlive } from './keep-alive.ts';
 import { newRequest } from './outgoing-request.ts';
-import type { Path } from './path.ts';
-import { type Hop, transmit } from './transmit.ts';
-import type { NoResponseCause, RegisterInit, Registration, SipFailure } from './types.ts';
+import type { SipPath } from './path.ts';
+import { type SipHop, transmit } from './transmit.ts';
+import type { NoResponseCause, SipFailure, SipRegisterInit, SipRegistration } from './types.ts';
 
-const REFRESH_SHARE = 0.8;
+const REFRESH_FRACTION = 0.8;
 /** Maximum number of redirects and 423 responses in one attempt. */
-const DETOURS_MAX = 5;
+const RETRIES_MAX = 5;
 /** A restarting registrar drops all connections at once, so re-registrations are spread over this time. */
-const RETURN_WITHIN_MS = 2000;
+const REREGISTER_JITTER_MS = 2000;
 
-export class AgentRegistration implements Registration, ClientOwner, Hop, Bound {
+export class AgentRegistration implements SipRegistration, ClientTransactionOwner, SipHop, PathBinding {
   readonly callId: string;
   readonly from: string;
   readonly to: string;
   readonly routeLines: string;
   requestUri: string;
   hopUri: string;
-  readonly #identity: Identity;
-  readonly #init: RegisterInit;
+  readonly #identity: AgentIdentity;
+  readonly #init: SipRegisterInit;
   #state: 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered' = 'registering';
   #expiresS: number;
   #cseq = 0;
   #isRefresh = false;
-  #detoursLeft = DETOURS_MAX;
-  #pending: OutgoingRequest | null = null;
+  #retriesLeft = RETRIES_MAX;
+  #pending: SipOutgoingRequest | null = null;
   /** `unregister` was called while a request was pending. */
   #isLeaving = false;
   #timer: TimerEntry | null = null;
   /** The path over which the binding was made. */
-  #path: Path | null = null;
+  #path: SipPath | null = null;
 
-  constructor(identity: Identity, init: RegisterInit) {
+  constructor(identity: AgentIdentity, init: SipRegisterInit) {
     const { core } = identity;
     this.#identity = identity;
     this.#init = init;
@@ -90,21 +90,21 @@ export class AgentRegistration implements Registration, ClientOwner, Hop, Bound 
     this.#bindTo(null);
   }
 
-  #bindTo(path: Path | null): void {
+  #bindTo(path: SipPath | null): void {
     const { core } = this.#identity;
-    const { bound } = core;
+    const { bindings } = core;
     if (this.#path !== null) {
-      const others = bound.get(this.#path);
+      const others = bindings.get(this.#path);
       others?.delete(this);
       if (others?.size === 0) {
-        bound.delete(this.#path);
+        bindings.delete(this.#path);
         stopKeepAlive(core, this.#path);
       }
     }
     this.#path = path;
     if (path === null) return;
-    const sharers = bound.get(path);
-    if (sharers === undefined) bound.set(path, new Set([this]));
+    const sharers = bindings.get(path);
+    if (sharers === undefined) bindings.set(path, new Set([this]));
     else sharers.add(this);
     if (sharers === undefined && !path.isReliable) startKeepAlive(core, path);
   }
@@ -112,7 +112,7 @@ export class AgentRegistration implements Registration, ClientOwner, Hop, Bound 
   onPathLost(): void {
     const { clock, random } = this.#identity.core;
     this.#disarm();
-    this.#refreshAt(clock.nowMs() + random() * RETURN_WITHIN_MS);
+    this.#refreshAt(clock.nowMs() + random() * REREGISTER_JITTER_MS);
   }
 
   #refreshAt(atMs: number): void {
@@ -125,7 +125,7 @@ export class AgentRegistration implements Registration, ClientOwner, Hop, Bound 
   #start(startedAtMs: number): void {
     this.#disarm();
     if (this.#state !== 'unregistering') this.#state = 'registering';
-    this.#detoursLeft = DETOURS_MAX;
+    this.#retriesLeft = RETRIES_MAX;
     this.#send(startedAtMs, 0);
   }
 
@@ -139,23 +139,23 @@ export class AgentRegistration implements Registration, ClientOwner, Hop, Bound 
     transmit(identity.core, identity.port, this, request, identity.credentials('REGISTER', this.requestUri, ''), this);
   }
 
-  onResponse(request: OutgoingRequest, response: SipResponse, atMs: number): void {
+  onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     if (request !== this.#pending || request.isDropped || response.status < 200) return;
     const { status } = response;
     const { startedAtMs } = request;
     if (this.#follow(request, response)) return this.#send(startedAtMs, request.challenges);
     this.#pending = null;
-    if (this.#state === 'unregistering') return this.#gone(atMs, atMs - startedAtMs, status);
-    if (status >= 300) this.#fail(failureOf(response, causeOf(status, request.challenges > 0), atMs, startedAtMs));
+    if (this.#state === 'unregistering') return this.#onUnregistered(atMs, atMs - startedAtMs, status);
+    if (status >= 300) this.#fail(responseFailure(response, sipCauseOf(status, request.challenges > 0), atMs, startedAtMs));
     else this.#succeed(request, response, atMs);
     if (this.#isLeaving) this.unregister();
   }
 
   /** Returns true if the request should be retried with modifications. */
-  #follow(request: OutgoingRequest, response: SipResponse): boolean {
+  #follow(request: SipOutgoingRequest, response: SipResponse): boolean {
     const { status } = response;
     if (status === 401 || status === 407) return this.#identity.learnChallenge(request, response);
-    if (this.#detoursLeft-- <= 0) return false;
+    if (this.#retriesLeft-- <= 0) return false;
     if (status === 423) {
       const minS = numberHeader(response, 'min-expires');
       if (typeof minS !== 'number' || minS <= this.#expiresS) return false;
@@ -171,14 +171,14 @@ export class AgentRegistration implements Registration, ClientOwner, Hop, Bound 
     return true;
   }
 
-  #succeed(request: OutgoingRequest, response: SipResponse, atMs: number): void {
+  #succeed(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
     this.#identity.noteSuccess(request, response);
     const expiresS = this.#granted(response);
     const { challenges, startedAtMs } = request;
     const isRefresh = this.#isRefresh;
     this.#state = 'registered';
     if (!this.#isLeaving) {
-      this.#refreshAt(atMs + expiresS * 1000 * (this.#init.refreshShare ?? REFRESH_SHARE));
+      this.#refreshAt(atMs + expiresS * 1000 * (this.#init.refreshFraction ?? REFRESH_FRACTION));
       this.#bindTo(request.transaction?.path ?? null);
     }
     this.#init.onState({ kind: 'registered', atMs, responseMs: atMs - startedAtMs, expiresS, isRefresh, challenges });
@@ -197,12 +197,12 @@ export class AgentRegistration implements Registration, ClientOwner, Hop, Bound 
     return Math.max(1, binding?.expiresSeconds ?? (typeof header === 'number' ? header : this.#expiresS));
   }
 
-  onNoResponse(request: OutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void {
+  onNoResponse(request: SipOutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void {
     if (request !== this.#pending || request.isDropped) return;
     this.#pending = null;
-    if (this.#state === 'unregistering') return this.#gone(atMs, atMs - request.startedAtMs, null);
-    this.#fail(silence(cause, detail, atMs, request.startedAtMs));
-    if (this.#isLeaving) this.#gone(atMs, atMs - request.startedAtMs, null);
+    if (this.#state === 'unregistering') return this.#onUnregistered(atMs, atMs - request.startedAtMs, null);
+    this.#fail(noResponseFailure(cause, detail, atMs, request.startedAtMs));
+    if (this.#isLeaving) this.#onUnregistered(atMs, atMs - request.startedAtMs, null);
   }
 
   #fail(failure: SipFailure): void {
@@ -211,7 +211,7 @@ export class AgentRegistration implements Registration, ClientOwner, Hop, Bound 
     this.#init.onState({ kind: 'failed', isRefresh, ...failure });
   }
 
-  #gone(atMs: number, responseMs: number, status: number | null): void {
+  #onUnregistered(atMs: number, responseMs: number, status: number | null): void {
     this.#state = 'unregistered';
     this.#disarm();
     this.#init.onState({ kind: 'unregistered', atMs, responseMs, status });

@@ -3,35 +3,36 @@
 // later hop may use UDP. A reliable provisional response is resent until its PRACK, doubling without a cap (RFC 3262,
 // 3). Both time out after 64 * T1.
 
-import { patienceMs } from './machine.ts';
+import { transactionTimeoutMs } from './machine.ts';
 import type { SipTimers } from './types.ts';
 
-export interface Repeat {
+export interface Retransmission {
   nextAtMs: number;
-  gapMs: number;
-  readonly gapMsMax: number;
+  intervalMs: number;
+  readonly intervalMsMax: number;
   readonly giveUpAtMs: number;
 }
 
-export const repeatAnswer = (nowMs: number, timers: SipTimers): Repeat => ({
+export const start2xxRetransmission = (nowMs: number, timers: SipTimers): Retransmission => ({
   nextAtMs: nowMs + timers.t1Ms,
-  gapMs: timers.t1Ms,
-  gapMsMax: timers.t2Ms,
-  giveUpAtMs: nowMs + patienceMs(timers),
+  intervalMs: timers.t1Ms,
+  intervalMsMax: timers.t2Ms,
+  giveUpAtMs: nowMs + transactionTimeoutMs(timers),
 });
 
-export const repeatProvisional = (nowMs: number, timers: SipTimers): Repeat => ({
-  ...repeatAnswer(nowMs, timers),
-  gapMsMax: Number.POSITIVE_INFINITY,
+export const startProvisionalRetransmission = (nowMs: number, timers: SipTimers): Retransmission => ({
+  ...start2xxRetransmission(nowMs, timers),
+  intervalMsMax: Number.POSITIVE_INFINITY,
 });
 
 /** Call this at `retransmissionWakeAtMs`. */
-export function stepRepeat(repeat: Repeat, nowMs: number): 'send' | 'give-up' | 'wait' {
-  if (repeat.giveUpAtMs <= nowMs) return 'give-up';
-  if (repeat.nextAtMs > nowMs) return 'wait';
-  repeat.gapMs = Math.min(repeat.gapMs * 2, repeat.gapMsMax);
-  repeat.nextAtMs = nowMs + repeat.gapMs;
+export function stepRetransmission(retransmission: Retransmission, nowMs: number): 'send' | 'give-up' | 'wait' {
+  if (retransmission.giveUpAtMs <= nowMs) return 'give-up';
+  if (retransmission.nextAtMs > nowMs) return 'wait';
+  retransmission.intervalMs = Math.min(retransmission.intervalMs * 2, retransmission.intervalMsMax);
+  retransmission.nextAtMs = nowMs + retransmission.intervalMs;
   return 'send';
 }
 
-export const repeatWakeAtMs = (repeat: Repeat): number => Math.min(repeat.nextAtMs, repeat.giveUpAtMs);
+export const retransmissionWakeAtMs = (retransmission: Retransmission): number =>
+  Math.min(retransmission.nextAtMs, retransmission.giveUpAtMs);

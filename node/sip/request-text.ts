@@ -4,11 +4,11 @@
 
 import { assert } from '../base/assert.ts';
 import { isToken } from '../wire/sip/text.ts';
-import type { Path } from './path.ts';
+import type { SipPath } from './path.ts';
 import type { HeaderPair } from './types.ts';
 
 /** The fields that tie a request to its dialog or agent. */
-export interface Correspondence {
+export interface RequestAddressing {
   readonly requestUri: string;
   /** 'Route: <...>\r\n' lines, or empty. */
   readonly routeLines: string;
@@ -21,9 +21,9 @@ export interface Correspondence {
 /** `lines` has all other headers, each with its CRLF. Content-Length counts UTF-8 bytes. */
 export function requestText(
   method: string,
-  on: Correspondence,
+  on: RequestAddressing,
   cseq: number,
-  path: Path,
+  path: SipPath,
   branch: string,
   lines: string,
   contentType: string,

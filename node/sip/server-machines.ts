@@ -4,32 +4,38 @@
 
 import {
   linger,
-  type Machine,
   type MachineEvent,
   NEVER,
   PASS,
-  patienceMs,
-  repeatLater,
   SEND,
+  scheduleRetransmit,
   TIMEOUT,
   TRYING,
+  type TransactionMachine,
   terminate,
+  transactionTimeoutMs,
 } from './machine.ts';
 import type { SipTimers } from './types.ts';
 
 /** How long the transaction user may take before 100 Trying is sent (17.2.1). */
-const SILENCE_MS_MAX = 200;
+const TRYING_DELAY_MS = 200;
 
-export function startServer(machine: Machine, nowMs: number): void {
+export function startServer(machine: TransactionMachine, nowMs: number): void {
   const isInvite = machine.machine === 'invite-server';
   machine.state = isInvite ? 'proceeding' : 'trying';
-  machine.repeatGapMs = 0;
-  machine.repeatAtMs = isInvite ? nowMs + SILENCE_MS_MAX : NEVER;
+  machine.retransmitIntervalMs = 0;
+  machine.retransmitAtMs = isInvite ? nowMs + TRYING_DELAY_MS : NEVER;
   machine.endAtMs = NEVER;
 }
 
 /** Returns the effects, as bit flags from machine.ts. `hasResponse` means that a response has been sent. */
-export function stepInviteServer(machine: Machine, event: MachineEvent, nowMs: number, timers: SipTimers, hasResponse: boolean): number {
+export function stepInviteServer(
+  machine: TransactionMachine,
+  event: MachineEvent,
+  nowMs: number,
+  timers: SipTimers,
+  hasResponse: boolean,
+): number {
   switch (machine.state) {
     case 'proceeding':
       return inviteProceeding(machine, event, nowMs, timers, hasResponse);
@@ -42,8 +48,8 @@ export function stepInviteServer(machine: Machine, event: MachineEvent, nowMs: n
       }
       if (event !== 'timer') return 0;
       if (machine.endAtMs <= nowMs) return terminate(machine) | TIMEOUT;
-      if (machine.repeatAtMs > nowMs) return 0;
-      repeatLater(machine, nowMs, timers.t2Ms);
+      if (machine.retransmitAtMs > nowMs) return 0;
+      scheduleRetransmit(machine, nowMs, timers.t2Ms);
       return SEND;
     case 'accepted':
       if (event === 'ack') return PASS;
@@ -56,25 +62,31 @@ export function stepInviteServer(machine: Machine, event: MachineEvent, nowMs: n
   }
 }
 
-function inviteProceeding(machine: Machine, event: MachineEvent, nowMs: number, timers: SipTimers, hasResponse: boolean): number {
+function inviteProceeding(
+  machine: TransactionMachine,
+  event: MachineEvent,
+  nowMs: number,
+  timers: SipTimers,
+  hasResponse: boolean,
+): number {
   switch (event) {
     case 'request':
       return hasResponse ? SEND : 0;
     case 'timer':
-      if (machine.repeatAtMs > nowMs) return 0;
-      machine.repeatAtMs = NEVER;
+      if (machine.retransmitAtMs > nowMs) return 0;
+      machine.retransmitAtMs = NEVER;
       return TRYING;
     case 'provisional':
-      machine.repeatAtMs = NEVER;
+      machine.retransmitAtMs = NEVER;
       return SEND;
     case 'success':
-      linger(machine, 'accepted', nowMs + patienceMs(timers));
+      linger(machine, 'accepted', nowMs + transactionTimeoutMs(timers));
       return SEND;
     case 'failure':
       machine.state = 'completed';
-      machine.repeatGapMs = timers.t1Ms;
-      machine.repeatAtMs = machine.isReliable ? NEVER : nowMs + timers.t1Ms;
-      machine.endAtMs = nowMs + patienceMs(timers);
+      machine.retransmitIntervalMs = timers.t1Ms;
+      machine.retransmitAtMs = machine.isReliable ? NEVER : nowMs + timers.t1Ms;
+      machine.endAtMs = nowMs + transactionTimeoutMs(timers);
       return SEND;
     default:
       return 0;
@@ -82,7 +94,7 @@ function inviteProceeding(machine: Machine, event: MachineEvent, nowMs: number, 
 }
 
 /** Returns the effects, as bit flags from machine.ts. */
-export function stepOtherServer(machine: Machine, event: MachineEvent, nowMs: number, timers: SipTimers): number {
+export function stepNonInviteServer(machine: TransactionMachine, event: MachineEvent, nowMs: number, timers: SipTimers): number {
   const { state } = machine;
   if (event === 'timer') return machine.endAtMs <= nowMs ? terminate(machine) : 0;
   if (event === 'request') return state === 'trying' ? 0 : SEND;
@@ -92,6 +104,6 @@ export function stepOtherServer(machine: Machine, event: MachineEvent, nowMs: nu
     return SEND;
   }
   if (machine.isReliable) return SEND | terminate(machine);
-  linger(machine, 'completed', nowMs + patienceMs(timers));
+  linger(machine, 'completed', nowMs + transactionTimeoutMs(timers));
   return SEND;
 }

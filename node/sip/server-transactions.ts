@@ -2,14 +2,13 @@
 // retransmissions and steps the state machines. The last response is kept as long as it may have to be resent. The
 // caller serves new requests.
 
-import { Wheel, type WheelItem } from '../base/deadlines.ts';
+import { TimerWheel, type TimerWheelItem } from '../base/deadlines.ts';
 import type { SipRequest } from '../wire/sip/message.ts';
 import { isUniqueBranch } from '../wire/sip/via.ts';
 import { type ResponseParts, writeResponse } from '../wire/sip/write.ts';
-import { oldestOf, type TransactionsInit } from './client-transactions.ts';
+import { findOldestEvictable, type TransactionsInit } from './client-transactions.ts';
 import {
   GONE,
-  type Machine,
   type MachineEvent,
   type MachineState,
   NEVER,
@@ -17,25 +16,26 @@ import {
   SEND,
   TIMEOUT,
   TRYING,
+  type TransactionMachine,
   terminate,
   wakeAtMs,
 } from './machine.ts';
-import type { Path } from './path.ts';
-import { startServer, stepInviteServer, stepOtherServer } from './server-machines.ts';
+import type { SipPath } from './path.ts';
+import { startServer, stepInviteServer, stepNonInviteServer } from './server-machines.ts';
 
-export interface ServerOwner {
+export interface ServerTransactionOwner {
   /** Receives the ACK for a 2xx sent by this transaction. */
   onAck(request: SipRequest, atMs: number): void;
   /** A failure response was never acknowledged (timer H). */
   onNoAck(atMs: number): void;
 }
 
-export class ServerTransaction implements Machine, WheelItem {
+export class ServerTransaction implements TransactionMachine, TimerWheelItem {
   readonly machine: 'invite-server' | 'other-server';
   state: MachineState = 'trying';
   readonly isReliable: boolean;
-  repeatAtMs = NEVER;
-  repeatGapMs = 0;
+  retransmitAtMs = NEVER;
+  retransmitIntervalMs = 0;
   endAtMs = NEVER;
   dueMs = NEVER;
   tick = 0;
@@ -43,15 +43,15 @@ export class ServerTransaction implements Machine, WheelItem {
   readonly key: string;
   readonly method: string;
   /** The path for responses (RFC 3261, 18.2.2; RFC 3581). */
-  readonly path: Path;
+  readonly path: SipPath;
   /** The path on which the request arrived. */
-  readonly from: Path;
+  readonly from: SipPath;
   /** The request from which responses are built. Null after the final response. */
   request: SipRequest | null;
   lastResponse: Uint8Array | null = null;
-  owner: ServerOwner | null = null;
+  owner: ServerTransactionOwner | null = null;
 
-  constructor(key: string, request: SipRequest, from: Path, path: Path) {
+  constructor(key: string, request: SipRequest, from: SipPath, path: SipPath) {
     this.machine = request.method === 'INVITE' ? 'invite-server' : 'other-server';
     this.key = key;
     this.method = request.method;
@@ -71,12 +71,12 @@ function serverKey(request: SipRequest, method: string): string {
 
 export class ServerTransactions {
   readonly #init: TransactionsInit;
-  readonly #wheel: Wheel<ServerTransaction>;
+  readonly #wheel: TimerWheel<ServerTransaction>;
   readonly #byKey = new Map<string, ServerTransaction>();
 
   constructor(init: TransactionsInit) {
     this.#init = init;
-    this.#wheel = new Wheel(init.clock, (transaction, nowMs) => this.#step(transaction, 'timer', nowMs, null));
+    this.#wheel = new TimerWheel(init.clock, (transaction, nowMs) => this.#step(transaction, 'timer', nowMs, null));
   }
 
   get size(): number {
@@ -102,12 +102,12 @@ export class ServerTransactions {
    * Creates a transaction for a new request, or returns null if the table is full. `from` is the request's path, and
    * `path` is for the responses.
    */
-  serve(request: SipRequest, from: Path, path: Path): ServerTransaction | null {
+  serve(request: SipRequest, from: SipPath, path: SipPath): ServerTransaction | null {
     if (this.#byKey.size >= this.#init.countMax && !this.#makeRoom()) return null;
     const transaction = new ServerTransaction(serverKey(request, request.method), request, from, path);
     this.#byKey.set(transaction.key, transaction);
     startServer(transaction, this.#init.clock.nowMs());
-    this.#wheel.wait(transaction, wakeAtMs(transaction));
+    this.#wheel.schedule(transaction, wakeAtMs(transaction));
     return transaction;
   }
 
@@ -122,7 +122,7 @@ export class ServerTransactions {
   }
 
   /** Resends the last response: a 2xx without its ACK, or a reliable provisional response without its PRACK. */
-  repeat(transaction: ServerTransaction): void {
+  retransmit(transaction: ServerTransaction): void {
     if (transaction.lastResponse === null) return;
     this.#init.count('retransmission-sent', 1);
     transaction.path.send(transaction.lastResponse);
@@ -146,8 +146,8 @@ export class ServerTransactions {
     const effects =
       transaction.machine === 'invite-server'
         ? stepInviteServer(transaction, event, atMs, timers, transaction.lastResponse !== null)
-        : stepOtherServer(transaction, event, atMs, timers);
-    this.#wheel.wait(transaction, wakeAtMs(transaction));
+        : stepNonInviteServer(transaction, event, atMs, timers);
+    this.#wheel.schedule(transaction, wakeAtMs(transaction));
     if ((effects & SEND) !== 0 && transaction.lastResponse !== null) {
       if (event === 'timer') count('retransmission-sent', 1);
       if (!transaction.path.send(transaction.lastResponse)) count('send-failed', 1);
@@ -168,7 +168,7 @@ export class ServerTransactions {
 
   #makeRoom(): boolean {
     this.#init.count('overload', 1);
-    const oldest = oldestOf(this.#byKey, ({ request }) => request === null);
+    const oldest = findOldestEvictable(this.#byKey, ({ request }) => request === null);
     if (oldest === null) return false;
     terminate(oldest);
     this.#forget(oldest);

@@ -2,17 +2,17 @@
 
 import type { SipResponse } from '../wire/sip/message.ts';
 import { SDP_TYPE } from './body.ts';
-import type { ClientOwner, OutgoingRequest } from './client-transactions.ts';
-import { silence } from './failure.ts';
-import type { Identity } from './identity.ts';
+import type { ClientTransactionOwner, SipOutgoingRequest } from './client-transactions.ts';
+import { noResponseFailure } from './failure.ts';
+import type { AgentIdentity } from './identity.ts';
 import { newRequest } from './outgoing-request.ts';
 import { headerLines } from './request-text.ts';
-import { type Hop, transmit } from './transmit.ts';
-import type { RequestInit } from './types.ts';
+import { type SipHop, transmit } from './transmit.ts';
+import type { SipRequestInit } from './types.ts';
 
-export function sendSingle(identity: Identity, init: RequestInit): void {
+export function sendOutOfDialogRequest(identity: AgentIdentity, init: SipRequestInit): void {
   const { core } = identity;
-  const hop: Hop = {
+  const hop: SipHop = {
     requestUri: init.target,
     routeLines: identity.routeLines,
     hopUri: identity.init.outboundProxy ?? init.target,
@@ -24,10 +24,10 @@ export function sendSingle(identity: Identity, init: RequestInit): void {
   const lines = headerLines(init.headers) + accept + identity.lines;
   const body = init.body ?? '';
   const first = newRequest(init.method, 1, lines, init.contentType ?? 'text/plain', body, init.dueMs ?? core.clock.nowMs());
-  const send = (request: OutgoingRequest): void =>
+  const send = (request: SipOutgoingRequest): void =>
     transmit(core, identity.port, hop, request, identity.credentials(init.method, init.target, body), owner);
-  const owner: ClientOwner = {
-    onResponse(request: OutgoingRequest, response: SipResponse, atMs: number): void {
+  const owner: ClientTransactionOwner = {
+    onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
       const { status, reason } = response;
       if (status < 200) return;
       if ((status === 401 || status === 407) && identity.learnChallenge(request, response)) {
@@ -38,7 +38,7 @@ export function sendSingle(identity: Identity, init: RequestInit): void {
       init.onResult({ status, reason, atMs, responseMs: atMs - request.startedAtMs, cause: null });
     },
     onNoResponse(request, cause, detail, atMs): void {
-      init.onResult({ ...silence(cause, detail, atMs, request.startedAtMs), status: null });
+      init.onResult({ ...noResponseFailure(cause, detail, atMs, request.startedAtMs), status: null });
     },
   };
   send(first);

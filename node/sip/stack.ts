@@ -1,16 +1,16 @@
 // Creates a SIP stack: opens its sockets, creates its tables and connects them. It also defines the default limits.
 
-import { Wheel } from '../base/deadlines.ts';
+import { TimerWheel } from '../base/deadlines.ts';
 import { Agent } from './agent.ts';
 import { ClientTransactions } from './client-transactions.ts';
-import type { Core, StackCall } from './core.ts';
-import { createDestinations } from './destinations.ts';
-import { createIds } from './ids.ts';
-import { onMalformed, onMessage } from './inbound.ts';
+import type { SipCore, SipStackCall } from './core.ts';
+import { createDestinationResolver } from './destinations.ts';
+import { createSipIdGenerator } from './ids.ts';
+import { dispatchSipMessage, handleMalformedMessage } from './inbound.ts';
 import { defaultTimers } from './machine.ts';
-import type { Port, PortEvents } from './path.ts';
+import type { SipPort, SipPortEvents } from './path.ts';
 import { ServerTransactions } from './server-transactions.ts';
-import { StreamPool } from './stream-pool.ts';
+import { SipConnectionPool } from './stream-pool.ts';
 import { StreamPort } from './stream-port.ts';
 import type { SipAgentInit, SipLimits, SipStack, SipStackInit } from './types.ts';
 import { UdpPort } from './udp-port.ts';
@@ -29,19 +29,19 @@ const defaultLimits: SipLimits = {
 /** Rejects with the socket error if the local address cannot be bound. */
 export async function createSipStack(init: SipStackInit): Promise<SipStack> {
   const core = createCore(init);
-  const events: PortEvents = {
+  const events: SipPortEvents = {
     trace: init.trace,
     onMessage: (message, path, atMs) => {
-      if (!core.isClosed) onMessage(core, message, path, atMs);
+      if (!core.isClosed) dispatchSipMessage(core, message, path, atMs);
     },
     onMalformed: (failure, path) => {
-      if (!core.isClosed) onMalformed(core, failure, path);
+      if (!core.isClosed) handleMalformedMessage(core, failure, path);
     },
     onLost: (path, detail) => {
       if (core.isClosed) return;
       core.clients.pathLost(path, detail);
-      const bound = core.bound.get(path);
-      core.bound.delete(path);
+      const bound = core.bindings.get(path);
+      core.bindings.delete(path);
       for (const registration of bound ?? []) registration.onPathLost();
     },
   };
@@ -80,18 +80,18 @@ export async function createSipStack(init: SipStackInit): Promise<SipStack> {
 }
 
 /** `shared` is the stack's port when opening an agent's dedicated one, and null when opening the stack's. */
-async function openPort(init: SipStackInit, core: Core, events: PortEvents, shared: Port | null): Promise<Port> {
+async function openPort(init: SipStackInit, core: SipCore, events: SipPortEvents, shared: SipPort | null): Promise<SipPort> {
   const { network, tls, keepAliveMs = 0, onCount: count } = init;
   const { host, transport, port = 0, advertisedHost = host } = init.local;
   const { clock, limits } = core;
-  const streams = new StreamPool({ clock, host, tls, limits, keepAliveMs, events, count });
+  const streams = new SipConnectionPool({ clock, host, tls, limits, keepAliveMs, events, count });
   if (transport === 'udp') return UdpPort.open({ network, host, port: shared === null ? port : 0, advertisedHost, streams, events, count });
   const canListen = transport === 'tcp' || (tls?.cert !== undefined && tls.key !== undefined);
   if (shared !== null && canListen) return new StreamPort(advertisedHost, shared.local.port, streams);
   return StreamPort.open(advertisedHost, transport, canListen ? port : null, streams);
 }
 
-function createCore(init: SipStackInit): Core {
+function createCore(init: SipStackInit): SipCore {
   const { clock, random, onCount } = init;
   const timers = { ...defaultTimers, ...init.timers };
   const limits = { ...defaultLimits, ...init.limits };
@@ -103,18 +103,18 @@ function createCore(init: SipStackInit): Core {
     limits,
     transport: init.local.transport,
     largeByTcp: init.largeByTcp ?? false,
-    ids: createIds(random),
+    ids: createSipIdGenerator(random),
     count: onCount,
     admit: init.admit ?? (() => {}),
-    destinations: createDestinations(init.lookup, init.local.transport),
+    destinations: createDestinationResolver(init.lookup, init.local.transport),
     clients: new ClientTransactions(transactions),
     servers: new ServerTransactions(transactions),
-    wheel: new Wheel<StackCall>(clock, (call, nowMs) => call.onWake(nowMs)),
+    wheel: new TimerWheel<SipStackCall>(clock, (call, nowMs) => call.onWake(nowMs)),
     calls: new Map(),
     agents: new Map(),
     agentOfPort: new Map(),
     paths: new Map(),
-    bound: new Map(),
+    bindings: new Map(),
     keepAlives: new Map(),
     merged: new Set(),
     isClosed: false,

@@ -5,12 +5,12 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import type { Clock, TimerEntry } from '../base/clock.ts';
-import { CUT } from '../base/network-cause.ts';
-import { Connection } from './connection.ts';
-import type { Path, Port, PortEvents } from './path.ts';
+import { CONNECTION_CUT } from '../base/network-cause.ts';
+import { SipConnection } from './connection.ts';
+import type { SipPath, SipPort, SipPortEvents } from './path.ts';
 import type { SipCountKind, SipLimits, SipTls, SipTransportName } from './types.ts';
 
-export interface StreamPoolInit {
+export interface SipConnectionPoolInit {
   readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>;
   /** Local IP literal for outgoing and incoming connections. */
   readonly host: string;
@@ -18,16 +18,16 @@ export interface StreamPoolInit {
   readonly limits: SipLimits;
   /** 0 disables keep-alives. */
   readonly keepAliveMs: number;
-  readonly events: PortEvents;
+  readonly events: SipPortEvents;
   readonly count: (kind: SipCountKind, count: number) => void;
 }
 
 type Stream = 'tcp' | 'tls';
 
-export class StreamPool {
-  readonly #init: StreamPoolInit;
-  readonly #byAddress = new Map<string, Connection>();
-  readonly #all = new Map<Connection, { readonly key: string; deadline: TimerEntry | null }>();
+export class SipConnectionPool {
+  readonly #init: SipConnectionPoolInit;
+  readonly #byAddress = new Map<string, SipConnection>();
+  readonly #all = new Map<SipConnection, { readonly key: string; deadline: TimerEntry | null }>();
   /** The raw sockets of incoming TLS connections, from accept to close. */
   readonly #handshakes = new Set<Socket>();
   #server: Server | null = null;
@@ -36,7 +36,7 @@ export class StreamPool {
   /** The advertised port cannot be reused yet, as for a minute after a locally closed connection (TIME_WAIT). */
   #isPortBusy = false;
 
-  constructor(init: StreamPoolInit) {
+  constructor(init: SipConnectionPoolInit) {
     this.#init = init;
   }
 
@@ -53,7 +53,7 @@ export class StreamPool {
    * Resolves to the listening port, or rejects with the socket error. `owner` is a function, because the port object is
    * created afterwards.
    */
-  listen(transport: Stream, port: number, owner: () => Port): Promise<number> {
+  listen(transport: Stream, port: number, owner: () => SipPort): Promise<number> {
     const { tls, host, limits } = this.#init;
     const accept = (socket: Socket): void => this.#accept(socket, transport, owner());
     const server =
@@ -74,7 +74,7 @@ export class StreamPool {
   }
 
   /** Throws if the connection limit is reached. */
-  pathTo(transport: SipTransportName, host: string, port: number, owner: Port): Path {
+  pathTo(transport: SipTransportName, host: string, port: number, owner: SipPort): SipPath {
     if (transport === 'udp') throw new Error('this port has no UDP socket');
     const key = keyOf(transport, host, port);
     const known = this.#byAddress.get(key);
@@ -111,7 +111,7 @@ export class StreamPool {
     socket.once('close', () => this.#handshakes.delete(socket));
   }
 
-  #accept(socket: Socket, transport: Stream, owner: Port): void {
+  #accept(socket: Socket, transport: Stream, owner: SipPort): void {
     const { remoteAddress: host, remotePort: port } = socket;
     if (this.#isClosed || host === undefined || port === undefined || this.#isFull()) {
       socket.on('error', () => {});
@@ -128,9 +128,9 @@ export class StreamPool {
     return true;
   }
 
-  #add(socket: Socket, transport: Stream, remote: { host: string; port: number }, port: Port, key: string): Connection {
+  #add(socket: Socket, transport: Stream, remote: { host: string; port: number }, port: SipPort, key: string): SipConnection {
     const { clock, limits, events, count } = this.#init;
-    const connection = new Connection({
+    const connection = new SipConnection({
       socket,
       transport,
       remote,
@@ -150,7 +150,7 @@ export class StreamPool {
     return connection;
   }
 
-  #onEnd(connection: Connection, detail: string | null): void {
+  #onEnd(connection: SipConnection, detail: string | null): void {
     const use = this.#all.get(connection);
     if (use === undefined) return;
     this.#all.delete(connection);
@@ -185,7 +185,7 @@ export class StreamPool {
   }
 
   cut(): void {
-    for (const connection of [...this.#all.keys()]) connection.end(CUT.example);
+    for (const connection of [...this.#all.keys()]) connection.end(CONNECTION_CUT.example);
   }
 
   async close(): Promise<void> {

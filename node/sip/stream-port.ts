@@ -3,8 +3,8 @@
 // originate from the advertised port, so that a caller reuses the open connection (RFC 5923).
 
 import { createServer } from 'node:net';
-import type { Path, Port } from './path.ts';
-import type { StreamPool } from './stream-pool.ts';
+import type { SipPath, SipPort } from './path.ts';
+import type { SipConnectionPool } from './stream-pool.ts';
 import type { SipTransportName } from './types.ts';
 
 /** Finds a source port that is free now and that the kernel will not reassign soon. */
@@ -18,24 +18,29 @@ function freePort(host: string): Promise<number> {
   });
 }
 
-export class StreamPort implements Port {
+export class StreamPort implements SipPort {
   readonly local: { readonly host: string; readonly port: number };
-  readonly #streams: StreamPool;
+  readonly #streams: SipConnectionPool;
 
-  constructor(advertisedHost: string, port: number, streams: StreamPool) {
+  constructor(advertisedHost: string, port: number, streams: SipConnectionPool) {
     this.local = { host: advertisedHost, port };
     this.#streams = streams;
   }
 
   /** Does not listen if `port` is null. Rejects with the socket error. */
-  static async open(advertisedHost: string, transport: 'tcp' | 'tls', port: number | null, streams: StreamPool): Promise<StreamPort> {
+  static async open(
+    advertisedHost: string,
+    transport: 'tcp' | 'tls',
+    port: number | null,
+    streams: SipConnectionPool,
+  ): Promise<StreamPort> {
     let opened: StreamPort | null = null;
     const listening = port === null ? await freePort(streams.host) : await streams.listen(transport, port, () => opened as StreamPort);
     opened = new StreamPort(advertisedHost, listening, streams);
     return opened;
   }
 
-  pathTo(transport: SipTransportName, host: string, port: number): Path {
+  pathTo(transport: SipTransportName, host: string, port: number): SipPath {
     return this.#streams.pathTo(transport, host, port, this);
   }
 

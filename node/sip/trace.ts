@@ -3,9 +3,9 @@
 import { uriHost } from '../base/host-port.ts';
 import type { Trace, TraceDirection, TraceHeader } from '../base/trace.ts';
 import type { SipMessage } from '../wire/sip/message.ts';
-import type { Path } from './path.ts';
+import type { SipPath } from './path.ts';
 
-type Peer = Pick<Path, 'transport' | 'remote'>;
+type Peer = Pick<SipPath, 'transport' | 'remote'>;
 
 const peerText = ({ transport, remote }: Peer): string => `${transport}://${uriHost(remote.host)}:${remote.port}`;
 

@@ -1,13 +1,13 @@
 // Sends a request: resolves the path to the next hop, builds the text with a new branch, and starts the transaction.
 // The owner is never called back synchronously. Requests over 1300 bytes use TCP if that is enabled (RFC 3261, 18.1.1).
 
-import type { ClientOwner, OutgoingRequest } from './client-transactions.ts';
-import type { Core } from './core.ts';
-import type { Path, Port } from './path.ts';
-import { type Correspondence, requestText } from './request-text.ts';
+import type { ClientTransactionOwner, SipOutgoingRequest } from './client-transactions.ts';
+import type { SipCore } from './core.ts';
+import type { SipPath, SipPort } from './path.ts';
+import { type RequestAddressing, requestText } from './request-text.ts';
 import type { NoResponseCause } from './types.ts';
 
-export interface Hop extends Correspondence {
+export interface SipHop extends RequestAddressing {
   /** URI of the next hop: a route, the proxy or the target. */
   readonly hopUri: string;
 }
@@ -19,16 +19,16 @@ const PATHS_MAX = 10_000;
 
 /** Calls back with the path to a hop, synchronously if it is cached, or with an error. */
 export function withPath(
-  core: Core,
-  port: Port,
+  core: SipCore,
+  port: SipPort,
   hopUri: string,
-  done: (path: Path | null, detail: string, cause?: NoResponseCause) => void,
+  done: (path: SipPath | null, detail: string, cause?: NoResponseCause) => void,
 ): void {
   const known = knownPath(core, port, hopUri);
   if (known !== null) return done(known, '');
   core.destinations.resolve(hopUri, (destination, detail) => {
     if (destination === null) return done(null, detail);
-    let path: Path;
+    let path: SipPath;
     let cause: NoResponseCause = 'not-admitted';
     try {
       core.admit(destination.host, destination.port);
@@ -43,12 +43,12 @@ export function withPath(
   });
 }
 
-function knownPath(core: Core, port: Port, hopUri: string): Path | null {
+function knownPath(core: SipCore, port: SipPort, hopUri: string): SipPath | null {
   const path = core.paths.get(port)?.get(hopUri);
   return path?.isOpen ? path : null;
 }
 
-function remember(core: Core, port: Port, hopUri: string, path: Path): void {
+function remember(core: SipCore, port: SipPort, hopUri: string, path: SipPath): void {
   let paths = core.paths.get(port);
   if (paths === undefined) {
     paths = new Map();
@@ -59,7 +59,14 @@ function remember(core: Core, port: Port, hopUri: string, path: Path): void {
 }
 
 /** `credentials` has the Authorization lines for this attempt. `owner` receives the result. */
-export function transmit(core: Core, port: Port, hop: Hop, request: OutgoingRequest, credentials: string, owner: ClientOwner): void {
+export function transmit(
+  core: SipCore,
+  port: SipPort,
+  hop: SipHop,
+  request: SipOutgoingRequest,
+  credentials: string,
+  owner: ClientTransactionOwner,
+): void {
   const known = knownPath(core, port, hop.hopUri);
   if (known !== null) return start(core, known, hop, request, credentials, owner);
   withPath(core, port, hop.hopUri, (path, detail, cause = 'transport') => {
@@ -69,7 +76,14 @@ export function transmit(core: Core, port: Port, hop: Hop, request: OutgoingRequ
   });
 }
 
-function start(core: Core, path: Path, hop: Hop, request: OutgoingRequest, credentials: string, owner: ClientOwner): void {
+function start(
+  core: SipCore,
+  path: SipPath,
+  hop: SipHop,
+  request: SipOutgoingRequest,
+  credentials: string,
+  owner: ClientTransactionOwner,
+): void {
   const branch = core.ids.branch();
   const { method, cseq, contentType, body } = request;
   const lines = credentials === '' ? request.lines : credentials + request.lines;
@@ -89,7 +103,13 @@ function start(core: Core, path: Path, hop: Hop, request: OutgoingRequest, crede
     failLater(core, request, 'overload', 'too many transactions', owner);
 }
 
-function failLater(core: Core, request: OutgoingRequest, cause: NoResponseCause, detail: string, owner: ClientOwner): void {
+function failLater(
+  core: SipCore,
+  request: SipOutgoingRequest,
+  cause: NoResponseCause,
+  detail: string,
+  owner: ClientTransactionOwner,
+): void {
   const nowMs = core.clock.nowMs();
   core.clock.at(nowMs, () => {
     if (!core.isClosed && !request.isDropped) owner.onNoResponse(request, cause, detail, core.clock.nowMs());
@@ -97,7 +117,7 @@ function failLater(core: Core, request: OutgoingRequest, cause: NoResponseCause,
 }
 
 /** Sends a message outside any transaction: the ACK for a 2xx. A failure is only counted, because the 2xx will be retransmitted. */
-export function transmitAlone(core: Core, port: Port, hop: Hop, write: (path: Path) => string): void {
+export function transmitStatelessly(core: SipCore, port: SipPort, hop: SipHop, write: (path: SipPath) => string): void {
   withPath(core, port, hop.hopUri, (path) => {
     if (path === null || core.isClosed || !path.send(write(path))) core.count('send-failed', 1);
   });

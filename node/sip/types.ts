@@ -130,16 +130,16 @@ export interface SipAgentInit {
   readonly headers?: readonly HeaderPair[];
   readonly userAgentName: string;
   /** Session timer (RFC 4028). If null, a timer is used only when the peer requires it. */
-  readonly sessionTimer?: SessionTimerWish | null;
+  readonly sessionTimer?: SessionTimerOptions | null;
   /** Use of RFC 3262 as the caller: 'supported' offers it, 'required' requires it, and 'off' (the default) omits it. */
   readonly reliableProvisionals?: 'off' | 'supported' | 'required';
   /** If absent, calls are rejected with 480. */
-  readonly onInvite?: (call: IncomingCall) => void;
+  readonly onInvite?: (call: SipIncomingCall) => void;
   /** Receives an out-of-dialog MESSAGE, which already has its 200 response. */
   readonly onMessage?: (text: string, request: SipRequest) => void;
 }
 
-export interface SessionTimerWish {
+export interface SessionTimerOptions {
   readonly expiresS: number;
   /** The RFC requires at least 90. */
   readonly minS: number;
@@ -150,10 +150,10 @@ export interface SessionTimerWish {
 export interface SipAgent {
   /** The URI in the Contact header. */
   readonly contactUri: string;
-  readonly register: (init: RegisterInit) => Registration;
-  readonly invite: (init: InviteInit) => OutgoingCall;
+  readonly register: (init: SipRegisterInit) => SipRegistration;
+  readonly invite: (init: InviteInit) => SipOutgoingCall;
   /** Sends an out-of-dialog request, such as OPTIONS or MESSAGE. */
-  readonly request: (init: RequestInit) => void;
+  readonly request: (init: SipRequestInit) => void;
   /** Simulates a brief network outage: calls and dedicated connections end without notifying the peer, and the agent registers again. */
   readonly cut: () => void;
   /** Silently drops all calls and registrations, and closes a dedicated socket. For a graceful close, hang up and unregister first. */
@@ -199,18 +199,18 @@ export interface SipFailure {
   readonly responseMs: number;
 }
 
-export interface RegisterInit {
+export interface SipRegisterInit {
   /** Request-URI: sip:registrar.test. */
   readonly registrar: string;
   readonly expiresS: number;
   /** Start time for response times. Defaults to now. */
   readonly dueMs?: number;
   /** Fraction of the granted time after which the registration is refreshed. Defaults to 0.8. */
-  readonly refreshShare?: number;
-  readonly onState: (event: RegistrationEvent) => void;
+  readonly refreshFraction?: number;
+  readonly onState: (event: SipRegistrationEvent) => void;
 }
 
-export type RegistrationEvent =
+export type SipRegistrationEvent =
   | {
       readonly kind: 'registered';
       readonly atMs: number;
@@ -225,7 +225,7 @@ export type RegistrationEvent =
   /** The last event: the response to `unregister`, or its failure, in which case the binding expires later. */
   | { readonly kind: 'unregistered'; readonly atMs: number; readonly responseMs: number; readonly status: number | null };
 
-export interface Registration {
+export interface SipRegistration {
   readonly state: () => 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered';
   /** Refreshes immediately, or retries after a failure. */
   readonly refresh: () => void;
@@ -240,13 +240,13 @@ export interface InviteInit {
   readonly dueMs?: number;
   /** Maximum number of redirects (3xx) to follow. Defaults to 5. */
   readonly redirectsMax?: number;
-  readonly onEvent: CallListener;
+  readonly onEvent: SipEventListener;
 }
 
-export type CallListener = (event: CallEvent, call: SipCall) => void;
+export type SipEventListener = (event: SipCallEvent, call: SipCall) => void;
 
 /** A call's last event is always 'failed' (never established) or 'ended', unless the agent or stack is closed. */
-export type CallEvent =
+export type SipCallEvent =
   | { readonly kind: 'trying'; readonly atMs: number; readonly responseMs: number }
   /** A 180, 183 or similar. Forks may cause several. One that arrives after its 200 is only counted, as 'late-response'. */
   | {
@@ -310,17 +310,17 @@ export interface SipCall {
   readonly options: () => void;
 }
 
-export interface OutgoingCall extends SipCall {
+export interface SipOutgoingCall extends SipCall {
   readonly direction: 'out';
 }
 
-export interface IncomingCall extends SipCall {
+export interface SipIncomingCall extends SipCall {
   readonly direction: 'in';
   readonly request: SipRequest;
   /** The offer, or null if the INVITE had none. The local 2xx then carries the offer, and the ACK the answer. */
   readonly sdp: string | null;
   /** Sets the listener for later events. Must be called within `onInvite`. */
-  readonly listen: (onEvent: CallListener) => void;
+  readonly listen: (onEvent: SipEventListener) => void;
   /**
    * Sends a provisional response, by default 180. It is reliable only if the caller supports 100rel, and is then
    * retransmitted until its PRACK.
@@ -330,17 +330,17 @@ export interface IncomingCall extends SipCall {
   readonly reject: (status: number, reason?: string, headers?: readonly HeaderPair[]) => void;
 }
 
-export interface RequestInit {
+export interface SipRequestInit {
   readonly method: 'OPTIONS' | 'MESSAGE' | 'INFO';
   readonly target: string;
   readonly contentType?: string;
   readonly body?: string;
   readonly headers?: readonly HeaderPair[];
   readonly dueMs?: number;
-  readonly onResult: (result: RequestResult) => void;
+  readonly onResult: (result: SipRequestResult) => void;
 }
 
 /** A final response with any status, or the lack of one. */
-export type RequestResult =
+export type SipRequestResult =
   | { readonly status: number; readonly reason: string; readonly atMs: number; readonly responseMs: number; readonly cause: null }
   | ({ readonly status: null } & Omit<SipFailure, 'status'>);

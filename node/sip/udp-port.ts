@@ -4,8 +4,8 @@
 import type { NetAddress, UdpNetwork, UdpSocket } from '../media/udp.ts';
 import { parseSip } from '../wire/sip/parse.ts';
 import { bracketed } from '../wire/sip/text.ts';
-import type { Path, Port, PortEvents } from './path.ts';
-import type { StreamPool } from './stream-pool.ts';
+import type { SipPath, SipPort, SipPortEvents } from './path.ts';
+import type { SipConnectionPool } from './stream-pool.ts';
 import { traceSipText } from './trace.ts';
 import type { SipCountKind, SipTransportName } from './types.ts';
 
@@ -15,7 +15,7 @@ const DATAGRAM_BYTES_MAX = 65_507;
 const PATHS_MAX = 20_000;
 const scratch = Buffer.allocUnsafeSlow(DATAGRAM_BYTES_MAX * 3);
 
-class UdpPath implements Path {
+class UdpPath implements SipPath {
   readonly transport = 'udp';
   readonly isReliable = false;
   readonly isOpen = true;
@@ -41,12 +41,12 @@ export interface UdpPortInit {
   readonly host: string;
   readonly port: number;
   readonly advertisedHost: string;
-  readonly streams: StreamPool;
-  readonly events: PortEvents;
+  readonly streams: SipConnectionPool;
+  readonly events: SipPortEvents;
   readonly count: (kind: SipCountKind, count: number) => void;
 }
 
-export class UdpPort implements Port {
+export class UdpPort implements SipPort {
   readonly local: { readonly host: string; readonly port: number };
   readonly via: string;
   readonly #init: UdpPortInit;
@@ -100,7 +100,7 @@ export class UdpPort implements Port {
     return true;
   }
 
-  pathTo(transport: SipTransportName, host: string, port: number): Path {
+  pathTo(transport: SipTransportName, host: string, port: number): SipPath {
     return transport === 'udp'
       ? this.#path(this.#init.network.address(host, port))
       : this.#init.streams.pathTo(transport, host, port, this);

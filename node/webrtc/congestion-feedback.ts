@@ -2,51 +2,51 @@
 // numbers, it reports their arrival times (TWCC). Otherwise it reports a local bandwidth estimate (REMB).
 
 import { read16, read24, read32, unwrap16 } from '../wire/big-endian.ts';
-import { type Arrivals, writeArrivals, writeRemb } from '../wire/rtcp-feedback.ts';
+import { type TransportFeedback, writeRemb, writeTransportFeedback } from '../wire/rtcp-feedback.ts';
 import { extensionAt, SEND_TIME_UNITS_PER_MS } from '../wire/rtp-extensions.ts';
-import { Estimate } from './estimate.ts';
-import type { Receiving } from './negotiation.ts';
-import type { RtcpOut } from './rtcp-out.ts';
+import { GccEstimator } from './estimate.ts';
+import type { ReceiveParameters } from './negotiation.ts';
+import type { RtcpSender } from './rtcp-out.ts';
 
 /** Feedback is sent immediately at this many arrivals. */
 const ARRIVALS_MAX = 128;
 /** A longer gap is not reported packet by packet. */
 const GAP_MAX = 1_024;
 /** Assumed capacity of the subscriber's link until it measures less. */
-const LINE_BPS = 50_000_000;
+const LINK_BPS = 50_000_000;
 const REMB_MS = 1_000;
 
 export class CongestionFeedback {
-  readonly #rtcp: RtcpOut;
+  readonly #rtcp: RtcpSender;
   readonly #arrivals = { number: 0, first: -1, count: 0, timesMs: [] as number[] };
-  readonly #latecomer = { number: 0, first: 0, count: 1, timesMs: [Number.NaN] };
+  readonly #latePacket = { number: 0, first: 0, count: 1, timesMs: [Number.NaN] };
   #transportId = 0;
   #sendTimeId = 0;
-  #about = 0;
+  #mediaSsrc = 0;
   /** Null if the peer does not support REMB, or uses transport-wide sequence numbers. */
-  #estimate: Estimate | null = null;
+  #estimate: GccEstimator | null = null;
   #sendTime = 0;
-  #toldBps = 0;
-  #toldMs = Number.NEGATIVE_INFINITY;
+  #sentRembBps = 0;
+  #sentRembMs = Number.NEGATIVE_INFINITY;
 
-  constructor(rtcp: RtcpOut) {
+  constructor(rtcp: RtcpSender) {
     this.#rtcp = rtcp;
   }
 
   /** Bundled m-lines use the same extension IDs (RFC 8843, 9.1). */
-  setLines(lines: readonly Receiving[]): void {
+  setLines(lines: readonly ReceiveParameters[]): void {
     this.#transportId = Math.max(0, ...lines.map(({ extensions }) => extensions.transport));
     this.#sendTimeId = Math.max(0, ...lines.map(({ extensions }) => extensions.sendTime));
     if (this.#arrivals.first < 0 && lines.some(({ codecs }) => codecs[0]?.feedback.includes('goog-remb')))
-      this.#estimate ??= new Estimate(LINE_BPS);
+      this.#estimate ??= new GccEstimator(LINK_BPS);
   }
 
-  take(bytes: Uint8Array, start: number, payloadAt: number, end: number, atMs: number): void {
+  onPacket(bytes: Uint8Array, start: number, payloadAt: number, end: number, atMs: number): void {
     const numberAt = extensionAt(bytes, start, payloadAt, this.#transportId, 2);
     if (numberAt >= 0) {
       this.#estimate = null;
-      this.#about = read32(bytes, start + 8);
-      this.#note(read16(bytes, numberAt), atMs);
+      this.#mediaSsrc = read32(bytes, start + 8);
+      this.#recordArrival(read16(bytes, numberAt), atMs);
     }
     if (this.#estimate === null) return;
     const timeAt = extensionAt(bytes, start, payloadAt, this.#sendTimeId, 3);
@@ -59,35 +59,35 @@ export class CongestionFeedback {
     this.#estimate?.missed(count);
   }
 
-  #note(low16: number, atMs: number): void {
+  #recordArrival(low16: number, atMs: number): void {
     const arrivals = this.#arrivals;
-    if (arrivals.count >= ARRIVALS_MAX) this.#tellArrivals();
+    if (arrivals.count >= ARRIVALS_MAX) this.#sendArrivals();
     let index = unwrap16(low16, arrivals.first) - arrivals.first;
     if (arrivals.first < 0 || Math.abs(index) > GAP_MAX) {
-      this.#tellArrivals();
+      this.#sendArrivals();
       arrivals.first = low16;
       index = 0;
     }
-    if (index < 0) return this.#tellLatecomer(low16, atMs);
+    if (index < 0) return this.#sendLatePacket(low16, atMs);
     while (arrivals.count <= index) arrivals.timesMs[arrivals.count++] = Number.NaN;
     arrivals.timesMs[index] = atMs;
   }
 
   /** Reports a packet that was already reported as lost. */
-  #tellLatecomer(low16: number, atMs: number): void {
-    const latecomer = this.#latecomer;
-    latecomer.number = this.#arrivals.number++;
-    latecomer.first = low16;
-    latecomer.timesMs[0] = atMs;
-    this.#send(latecomer);
+  #sendLatePacket(low16: number, atMs: number): void {
+    const latePacket = this.#latePacket;
+    latePacket.number = this.#arrivals.number++;
+    latePacket.first = low16;
+    latePacket.timesMs[0] = atMs;
+    this.#send(latePacket);
   }
 
-  #send(arrivals: Arrivals): void {
+  #send(arrivals: TransportFeedback): void {
     const rtcp = this.#rtcp;
-    rtcp.send(writeArrivals(rtcp.out, rtcp.begin(), { from: rtcp.ssrc, about: this.#about }, arrivals));
+    rtcp.send(writeTransportFeedback(rtcp.out, rtcp.begin(), { from: rtcp.ssrc, about: this.#mediaSsrc }, arrivals));
   }
 
-  #tellArrivals(): void {
+  #sendArrivals(): void {
     const arrivals = this.#arrivals;
     if (arrivals.count === 0) return;
     this.#send(arrivals);
@@ -96,15 +96,15 @@ export class CongestionFeedback {
     arrivals.count = 0;
   }
 
-  tell(nowMs: number, videoSsrcs: () => readonly number[]): void {
-    this.#tellArrivals();
+  sendFeedback(nowMs: number, videoSsrcs: () => readonly number[]): void {
+    this.#sendArrivals();
     const rateBps = this.#estimate?.rateBps;
-    if (rateBps === undefined || (nowMs - this.#toldMs < REMB_MS && rateBps >= this.#toldBps)) return;
+    if (rateBps === undefined || (nowMs - this.#sentRembMs < REMB_MS && rateBps >= this.#sentRembBps)) return;
     const ssrcs = videoSsrcs().slice(0, 255);
     if (ssrcs.length === 0) return;
     const rtcp = this.#rtcp;
-    this.#toldMs = nowMs;
-    this.#toldBps = rateBps;
+    this.#sentRembMs = nowMs;
+    this.#sentRembBps = rateBps;
     rtcp.send(writeRemb(rtcp.out, rtcp.begin(), rtcp.ssrc, ssrcs, rateBps));
   }
 }

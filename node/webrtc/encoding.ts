@@ -4,32 +4,36 @@
 
 import { unwrap16, write16 } from '../wire/big-endian.ts';
 import { writeDependencies } from '../wire/pictures/dependencies.ts';
-import { PICTURE_FORMATS } from '../wire/pictures/formats.ts';
-import type { Picture, PictureFormat, VideoCodec } from '../wire/pictures/types.ts';
-import type { Sending } from './negotiation.ts';
-import { hasLongHeaders, type Outlet, type Source } from './outlet.ts';
+import { VIDEO_PAYLOAD_FORMATS } from '../wire/pictures/formats.ts';
+import type { RtcVideoCodec, VideoFrameInfo, VideoPayloadFormat } from '../wire/pictures/types.ts';
+import type { SendParameters } from './negotiation.ts';
+import { hasLongHeaders, type LocalSource, type RtpSender } from './outlet.ts';
 import type { VideoLayer, VideoProfile } from './types.ts';
 
 const KEY_FRAME_FACTOR = 4;
 /** As in browsers, so that many new subscribers get one keyframe instead of one each. */
 const KEY_GAP_MS_MIN = 300;
 /** Maximum fraction by which a frame shrinks to compensate for keyframes and retransmissions. */
-const REPAY_SHARE = 0.25;
+const REPAY_FRACTION = 0.25;
 /** At least one second at common frame rates. */
 const FRAMES_KEPT = 40;
 /** Larger frames are sent in several bursts. */
 const BURST_PACKETS = 16;
 
-type Frame = { -readonly [Key in keyof Picture]: Picture[Key] } & { timestamp: number; firstSequence: number; packets: number };
+type Frame = { -readonly [Key in keyof VideoFrameInfo]: VideoFrameInfo[Key] } & {
+  timestamp: number;
+  firstSequence: number;
+  packets: number;
+};
 
-export class Encoding {
-  readonly source: Source;
-  readonly repair: Source;
+export class VideoEncoding {
+  readonly source: LocalSource;
+  readonly repair: LocalSource;
   layer: VideoLayer;
   readonly #profile: VideoProfile;
-  readonly #outlet: Outlet;
-  #sending: Sending | null = null;
-  #format: PictureFormat = PICTURE_FORMATS.VP8;
+  readonly #outlet: RtpSender;
+  #sending: SendParameters | null = null;
+  #format: VideoPayloadFormat = VIDEO_PAYLOAD_FORMATS.VP8;
   #rid = '';
   #isLong = false;
   #dependenciesId = 0;
@@ -40,11 +44,11 @@ export class Encoding {
   #baseNumber = 0;
   #isKeyWanted = true;
   #keyMs = Number.NEGATIVE_INFINITY;
-  #owedBytes = 0;
+  #debtBytes = 0;
   /** Retransmission budget. It never exceeds the packets sent, whatever the peer requests. */
   #repairsLeft = 0;
 
-  constructor(profile: VideoProfile, layer: VideoLayer, source: Source, repair: Source, outlet: Outlet) {
+  constructor(profile: VideoProfile, layer: VideoLayer, source: LocalSource, repair: LocalSource, outlet: RtpSender) {
     this.#profile = profile;
     this.layer = layer;
     this.source = source;
@@ -52,12 +56,12 @@ export class Encoding {
     this.#outlet = outlet;
   }
 
-  get isAgreed(): boolean {
+  get isNegotiated(): boolean {
     return this.#sending !== null;
   }
 
   /** `rid` is empty without simulcast. */
-  setSending(sending: Sending | null, layer: VideoLayer, rid: string): void {
+  setSending(sending: SendParameters | null, layer: VideoLayer, rid: string): void {
     if (sending?.codec.payloadType !== this.#sending?.codec.payloadType || layer !== this.layer) {
       this.#frames = [];
       this.#last = null;
@@ -66,13 +70,13 @@ export class Encoding {
     this.layer = layer;
     this.#rid = rid;
     if (sending === null) return;
-    const codec = sending.codec.name.toUpperCase() as VideoCodec;
-    this.#format = PICTURE_FORMATS[codec];
+    const codec = sending.codec.name.toUpperCase() as RtcVideoCodec;
+    this.#format = VIDEO_PAYLOAD_FORMATS[codec];
     this.#isLong = hasLongHeaders(sending);
     this.#dependenciesId = codec === 'AV1' ? sending.extensions.dependencies : 0;
   }
 
-  wantKeyFrame(): void {
+  requestKeyFrame(): void {
     this.#isKeyWanted = true;
   }
 
@@ -84,14 +88,14 @@ export class Encoding {
     if (rateBps === 0) return;
     const { framesPerSecond, keyEveryMs } = this.#profile;
     // H.264 payloads do not identify their temporal layer.
-    const isLayered = this.#profile.isLayered && this.#format !== PICTURE_FORMATS.H264;
+    const isLayered = this.#profile.isLayered && this.#format !== VIDEO_PAYLOAD_FORMATS.H264;
     const keyGapMs = this.#isKeyWanted ? KEY_GAP_MS_MIN : (keyEveryMs ?? Number.POSITIVE_INFINITY);
     const sinceKey = last === null || dueMs - this.#keyMs >= keyGapMs ? 0 : last.sinceKey + 1;
     const meanBytes = rateBps / 8 / framesPerSecond;
     const bytes = Math.round(
-      sinceKey === 0 ? meanBytes * KEY_FRAME_FACTOR : meanBytes - Math.min(this.#owedBytes, meanBytes * REPAY_SHARE),
+      sinceKey === 0 ? meanBytes * KEY_FRAME_FACTOR : meanBytes - Math.min(this.#debtBytes, meanBytes * REPAY_FRACTION),
     );
-    this.#owedBytes = Math.min(rateBps / 8, this.#owedBytes + bytes - meanBytes);
+    this.#debtBytes = Math.min(rateBps / 8, this.#debtBytes + bytes - meanBytes);
     if (sinceKey === 0) {
       this.#isKeyWanted = false;
       this.#keyMs = dueMs;
@@ -130,12 +134,12 @@ export class Encoding {
     );
     if (frame === undefined) return;
     this.#repairsLeft--;
-    if (this.#profile.isAdaptive) this.#owedBytes += frame.bytes / frame.packets;
+    if (this.#profile.isAdaptive) this.#debtBytes += frame.bytes / frame.packets;
     this.#send(frame, sequence, this.#sending.codec.repairType);
   }
 
   #send(frame: Frame, sequence: number, repairType: number | null): void {
-    const sending = this.#sending as Sending;
+    const sending = this.#sending as SendParameters;
     const outlet = this.#outlet;
     const { out } = outlet;
     const isRepair = repairType !== null;
@@ -143,7 +147,7 @@ export class Encoding {
     const index = sequence - frame.firstSequence;
     const markerAndType = (index === frame.packets - 1 ? 0x80 : 0) | (repairType ?? sending.codec.payloadType);
     outlet.begin(sending, this.#isLong, source, markerAndType, isRepair ? source.sequence++ : sequence, frame.timestamp);
-    if (!source.isKnown) outlet.name(isRepair ? sending.extensions.repairedRid : sending.extensions.rid, this.#rid);
+    if (!source.isKnown) outlet.writeIdExtension(isRepair ? sending.extensions.repairedRid : sending.extensions.rid, this.#rid);
     if (this.#dependenciesId !== 0)
       outlet.extend(this.#dependenciesId, writeDependencies(frame, index, frame.packets, out, outlet.valueAt) - outlet.valueAt);
     const at = outlet.payloadAt();

@@ -12,7 +12,7 @@ const LOSS_PACKETS_MIN = 20;
 const RATE_BPS_MIN = 50_000;
 const NONE = Number.POSITIVE_INFINITY;
 
-export class Estimate {
+export class GccEstimator {
   rateBps: number;
   readonly #rateBpsMax: number;
   // Times are on the receiver's clock.
@@ -23,10 +23,10 @@ export class Estimate {
   #baseMs = NONE;
   #baseBeforeMs = NONE;
   #queueMs = 0;
-  #throughBps = 0;
+  #throughputBps = 0;
   #arrived = 0;
   #missed = 0;
-  #lossShare = 0;
+  #lossRatio = 0;
 
   constructor(rateBpsMax: number) {
     this.rateBps = rateBpsMax;
@@ -51,8 +51,8 @@ export class Estimate {
    * Called when the sender wants a higher rate. Unless the link is congested, the estimate returns to the maximum, as a
    * browser's probing would achieve.
    */
-  beginAnew(): void {
-    if (this.#queueMs <= QUEUE_MS && this.#lossShare < 0.02) this.rateBps = this.#rateBpsMax;
+  probe(): void {
+    if (this.#queueMs <= QUEUE_MS && this.#lossRatio < 0.02) this.rateBps = this.#rateBpsMax;
   }
 
   /** A negative count corrects for packets that arrived late. */
@@ -61,9 +61,9 @@ export class Estimate {
   }
 
   /** Updates the estimate if the peer reports only the loss of an interval. */
-  reported(lossShare: number, spanMs: number): void {
-    if (lossShare > 0.1) this.#lower(this.rateBps * (1 - lossShare / 2));
-    else if (lossShare < 0.02) this.#raise(spanMs);
+  onLossReport(lossRatio: number, spanMs: number): void {
+    if (lossRatio > 0.1) this.#lower(this.rateBps * (1 - lossRatio / 2));
+    else if (lossRatio < 0.02) this.#raise(spanMs);
   }
 
   #endSpan(spanMs: number, atMs: number): void {
@@ -76,19 +76,19 @@ export class Estimate {
     const queueMs = this.#spanDelayMs === NONE ? 0 : this.#spanDelayMs - Math.min(this.#baseMs, this.#baseBeforeMs);
     const spanBps = (this.#spanBytes * 8_000) / spanMs;
     // Uses the higher of two intervals, so that a pause of the sender is not mistaken for the link's capacity.
-    const throughBps = Math.max(spanBps, this.#throughBps);
-    this.#throughBps = spanBps;
+    const throughputBps = Math.max(spanBps, this.#throughputBps);
+    this.#throughputBps = spanBps;
     if (this.#arrived + this.#missed >= LOSS_PACKETS_MIN) {
-      this.#lossShare = this.#missed / (this.#arrived + this.#missed);
+      this.#lossRatio = this.#missed / (this.#arrived + this.#missed);
       this.#arrived = 0;
       this.#missed = 0;
-      if (this.#lossShare > 0.1) this.#lower((throughBps / (1 - this.#lossShare)) * (1 - this.#lossShare / 2));
+      if (this.#lossRatio > 0.1) this.#lower((throughputBps / (1 - this.#lossRatio)) * (1 - this.#lossRatio / 2));
     }
     if (queueMs <= QUEUE_MS) {
-      if (this.#lossShare < 0.02) this.#raise(spanMs);
+      if (this.#lossRatio < 0.02) this.#raise(spanMs);
     }
     // A constant extra delay without loss is a longer route, not a queue.
-    else if (queueMs > this.#queueMs + 2 || this.#lossShare >= 0.02) this.#lower(0.85 * throughBps);
+    else if (queueMs > this.#queueMs + 2 || this.#lossRatio >= 0.02) this.#lower(0.85 * throughputBps);
     this.#queueMs = queueMs;
   }
 

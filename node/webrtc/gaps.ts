@@ -4,8 +4,8 @@
 import { unwrap16 } from '../wire/big-endian.ts';
 
 /** Waits this long for reordering before the first NACK. */
-export const ASK_AFTER_MS = 10;
-const ASKS_MAX = 10;
+export const NACK_DELAY_MS = 10;
+const NACKS_MAX = 10;
 /** This many fit in one feedback packet. Beyond that, a keyframe is cheaper than retransmissions. */
 const MISSING_MAX = 250;
 /** A larger jump is a sequence restart, not loss (RFC 3550, A.1). */
@@ -14,21 +14,21 @@ const JUMP_MAX = 3_000;
 /** Returned by `receive` for a duplicate, or for a packet that is no longer awaited. */
 export const NOT_NEW = -1;
 
-export interface Fates {
+export interface PacketOutcomes {
   direct: number;
   repaired: number;
-  gone: number;
+  unrecovered: number;
 }
 
-export class Gaps {
+export class NackTracker {
   /** Extended highest sequence number, or -1 before the first packet. */
   highest = -1;
   /** Counts for receiver reports as RFC 3550 defines them, excluding packets of the RTX stream. */
   expected = 0;
   received = 0;
-  #fates: Fates = { direct: 0, repaired: 0, gone: 0 };
+  #outcomes: PacketOutcomes = { direct: 0, repaired: 0, unrecovered: 0 };
   /** In ascending order. */
-  readonly #missing = new Map<number, { readonly sinceMs: number; askedMs: number; asks: number }>();
+  readonly #missing = new Map<number, { readonly sinceMs: number; lastNackMs: number; nackCount: number }>();
 
   get isWaiting(): boolean {
     return this.#missing.size > 0;
@@ -39,7 +39,7 @@ export class Gaps {
   }
 
   /** Records a packet. Returns its extended sequence number, which never wraps, or NOT_NEW. */
-  take(low16: number, isRepair: boolean, atMs: number): number {
+  receive(low16: number, isRepair: boolean, atMs: number): number {
     let sequence = unwrap16(low16, this.highest);
     if (this.highest < 0 || Math.abs(sequence - this.highest) > JUMP_MAX) {
       if (isRepair) return NOT_NEW;
@@ -53,11 +53,11 @@ export class Gaps {
       const missing = this.#missing.get(sequence);
       if (missing === undefined) return NOT_NEW;
       this.#missing.delete(sequence);
-      isRepaired ||= missing.asks > 0;
+      isRepaired ||= missing.nackCount > 0;
     }
     if (!isRepair) this.received++;
-    if (isRepaired) this.#fates.repaired++;
-    else this.#fates.direct++;
+    if (isRepaired) this.#outcomes.repaired++;
+    else this.#outcomes.direct++;
     return sequence;
   }
 
@@ -65,19 +65,20 @@ export class Gaps {
     const skipped = sequence - this.highest - 1;
     if (skipped > 0 && this.#missing.size + skipped > MISSING_MAX) {
       this.giveUp(Number.POSITIVE_INFINITY);
-      this.#fates.gone += skipped;
-    } else for (let each = this.highest + 1; each < sequence; each++) this.#missing.set(each, { sinceMs: atMs, askedMs: atMs, asks: 0 });
+      this.#outcomes.unrecovered += skipped;
+    } else
+      for (let each = this.highest + 1; each < sequence; each++) this.#missing.set(each, { sinceMs: atMs, lastNackMs: atMs, nackCount: 0 });
     this.expected += skipped + 1;
     this.highest = sequence;
   }
 
   /** Returns the sequence numbers to NACK now, for the first time or `againMs` after the previous NACK. */
-  ask(nowMs: number, againMs: number): number[] {
+  dueNacks(nowMs: number, againMs: number): number[] {
     const sequences: number[] = [];
     for (const [sequence, missing] of this.#missing) {
-      if (missing.asks >= ASKS_MAX || nowMs - missing.askedMs < (missing.asks === 0 ? ASK_AFTER_MS : againMs)) continue;
-      missing.asks++;
-      missing.askedMs = nowMs;
+      if (missing.nackCount >= NACKS_MAX || nowMs - missing.lastNackMs < (missing.nackCount === 0 ? NACK_DELAY_MS : againMs)) continue;
+      missing.nackCount++;
+      missing.lastNackMs = nowMs;
       sequences.push(sequence);
     }
     return sequences;
@@ -88,7 +89,7 @@ export class Gaps {
     for (const [sequence, { sinceMs }] of this.#missing) {
       if (sinceMs > missedByMs) return;
       this.#missing.delete(sequence);
-      this.#fates.gone++;
+      this.#outcomes.unrecovered++;
     }
   }
 
@@ -101,9 +102,9 @@ export class Gaps {
   }
 
   /** Returns the outcomes since the last call. */
-  takeFates(): Fates {
-    const fates = this.#fates;
-    this.#fates = { direct: 0, repaired: 0, gone: 0 };
-    return fates;
+  takeOutcomes(): PacketOutcomes {
+    const outcomes = this.#outcomes;
+    this.#outcomes = { direct: 0, repaired: 0, unrecovered: 0 };
+    return outcomes;
   }
 }

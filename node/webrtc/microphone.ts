@@ -3,8 +3,8 @@
 // Opus.
 
 import { OPUS_SILENCE, OPUS_TONE, writeOpus } from '../wire/opus.ts';
-import type { Sending } from './negotiation.ts';
-import { hasLongHeaders, type Outlet, type Source } from './outlet.ts';
+import type { SendParameters } from './negotiation.ts';
+import { hasLongHeaders, type LocalSource, type RtpSender } from './outlet.ts';
 import type { AudioProfile } from './types.ts';
 
 export const AUDIO_FRAME_MS = 20;
@@ -15,22 +15,22 @@ const TALKING_LEVEL = 0x80 | 20;
 const SILENT_LEVEL = 127;
 
 export class Microphone {
-  readonly source: Source;
-  readonly #outlet: Outlet;
+  readonly source: LocalSource;
+  readonly #outlet: RtpSender;
   readonly #hasDtx: boolean;
   readonly #bytes: number;
-  #sending: Sending | null = null;
+  #sending: SendParameters | null = null;
   #isLong = false;
   #silentFrames = DTX_FRAMES;
 
-  constructor({ hasDtx, rateBps }: AudioProfile, source: Source, outlet: Outlet) {
+  constructor({ hasDtx, rateBps }: AudioProfile, source: LocalSource, outlet: RtpSender) {
     this.source = source;
     this.#outlet = outlet;
     this.#hasDtx = hasDtx;
     this.#bytes = Math.min(PAYLOAD_BYTES_MAX, Math.round((rateBps * AUDIO_FRAME_MS) / 8_000));
   }
 
-  setSending(sending: Sending | null): void {
+  setSending(sending: SendParameters | null): void {
     this.#sending = sending;
     this.#isLong = sending !== null && hasLongHeaders(sending);
   }

@@ -2,26 +2,26 @@
 // negotiated result. A participant sends at most one audio and one video track, each on the first m-line that accepts
 // it, and receives on any number of m-lines. The functions are pure; sdp-webrtc.ts handles the text.
 
-import { PICTURE_FORMATS } from '../wire/pictures/formats.ts';
-import type { VideoCodec } from '../wire/pictures/types.ts';
+import { VIDEO_PAYLOAD_FORMATS } from '../wire/pictures/formats.ts';
+import type { RtcVideoCodec } from '../wire/pictures/types.ts';
 import { type ExtensionIds, NO_EXTENSIONS } from '../wire/rtp-extensions.ts';
 import type { RtcCodec, RtcSection, RtcSource } from '../wire/sdp-webrtc.ts';
-import type { MediaKind, Profile } from './types.ts';
+import type { PublishProfile, RtcMediaKind } from './types.ts';
 
-export const MEDIA_KINDS = ['audio', 'video'] as const;
+export const RTC_MEDIA_KINDS = ['audio', 'video'] as const;
 export const RIDS: readonly string[] = ['q', 'h', 'f'];
 
-export interface Party {
+export interface LocalParty {
   /** Must be a valid SDP token. */
   readonly name: string;
-  readonly sends: Profile;
+  readonly sends: PublishProfile;
   /** The first of its SSRCs. */
   readonly ssrc: number;
   readonly hasChannels: boolean;
 }
 
 /** Audio uses the party's first SSRC, and each video layer the next two. */
-export const videoSource = ({ ssrc }: Party, layer: number): { readonly ssrc: number; readonly repairSsrc: number } => ({
+export const videoSource = ({ ssrc }: LocalParty, layer: number): { readonly ssrc: number; readonly repairSsrc: number } => ({
   ssrc: ssrc + 1 + 2 * layer,
   repairSsrc: ssrc + 2 + 2 * layer,
 });
@@ -30,21 +30,21 @@ const FEEDBACK = { audio: ['transport-cc'], video: ['goog-remb', 'transport-cc',
 const AUDIO_IDS: ExtensionIds = { ...NO_EXTENSIONS, level: 1, sendTime: 2, transport: 3, mid: 4 };
 const VIDEO_IDS: ExtensionIds = { ...AUDIO_IDS, level: 0, rid: 10, repairedRid: 11, dependencies: 12 };
 
-const telephone = (payloadType: number, name: string): RtcCodec => ({
+const telephonyCodec = (payloadType: number, name: string): RtcCodec => ({
   payloadType,
   name,
   clockRateHz: 8_000,
   feedback: [],
   repairType: null,
 });
-function video(payloadType: number, name: VideoCodec, fmtp = PICTURE_FORMATS[name].fmtp): RtcCodec {
+function video(payloadType: number, name: RtcVideoCodec, fmtp = VIDEO_PAYLOAD_FORMATS[name].fmtp): RtcCodec {
   const codec = { payloadType, name, clockRateHz: 90_000, feedback: FEEDBACK.video, repairType: payloadType + 1 };
   return fmtp === undefined ? codec : { ...codec, fmtp };
 }
 const h264 = (profile: string): string => `level-asymmetry-allowed=1;packetization-mode=1;profile-level-id=${profile}`;
 
 /** All codecs that can be received. The first entry of each name can also be sent. */
-const CODECS: Readonly<Record<MediaKind, readonly RtcCodec[]>> = {
+const CODECS: Readonly<Record<RtcMediaKind, readonly RtcCodec[]>> = {
   audio: [
     {
       payloadType: 111,
@@ -55,9 +55,9 @@ const CODECS: Readonly<Record<MediaKind, readonly RtcCodec[]>> = {
       feedback: FEEDBACK.audio,
       repairType: null,
     },
-    telephone(9, 'G722'),
-    telephone(0, 'PCMU'),
-    telephone(8, 'PCMA'),
+    telephonyCodec(9, 'G722'),
+    telephonyCodec(0, 'PCMU'),
+    telephonyCodec(8, 'PCMA'),
   ],
   video: [
     video(96, 'VP8'),
@@ -71,24 +71,24 @@ const CODECS: Readonly<Record<MediaKind, readonly RtcCodec[]>> = {
 };
 
 const isNamed = ({ name }: RtcCodec, wanted: string): boolean => name.toUpperCase() === wanted.toUpperCase();
-export const isMedia = (kind: string): kind is MediaKind => kind === 'audio' || kind === 'video';
-export const sentCodecs = (sends: Profile, kind: MediaKind): readonly string[] =>
+export const isRtcMediaKind = (kind: string): kind is RtcMediaKind => kind === 'audio' || kind === 'video';
+export const sentCodecs = (sends: PublishProfile, kind: RtcMediaKind): readonly string[] =>
   kind === 'video' ? (sends.video?.codecs ?? []) : sends.audio === null ? [] : ['opus'];
 
-function canSend(sends: Profile, kind: MediaKind, codec: RtcCodec): boolean {
+function canSend(sends: PublishProfile, kind: RtcMediaKind, codec: RtcCodec): boolean {
   // Other H.264 packetization modes, and VP9 and AV1 profiles with other color formats, are different formats under the
   // same name.
   const isOther = /packetization-mode=[02]|\bprofile(-id)?=[1-9]/.test(codec.fmtp ?? '');
   return !isOther && sentCodecs(sends, kind).some((name) => isNamed(codec, name));
 }
 
-const sourceOf = (party: Party, kind: MediaKind, codecs: readonly RtcCodec[]): RtcSource => {
+const sourceOf = (party: LocalParty, kind: RtcMediaKind, codecs: readonly RtcCodec[]): RtcSource => {
   if (kind === 'audio') return { ssrc: party.ssrc, repairSsrc: null };
   const source = videoSource(party, 0);
   return codecs.some(({ repairType }) => repairType !== null) ? source : { ...source, repairSsrc: null };
 };
 
-const BARE: RtcSection = {
+const EMPTY_SECTION: RtcSection = {
   kind: 'application',
   mid: '',
   protocol: 'UDP/DTLS/SCTP',
@@ -104,11 +104,11 @@ const BARE: RtcSection = {
   rateBpsMax: null,
 };
 
-export function offerSections(party: Party, receives: Readonly<Record<MediaKind, number>>): RtcSection[] {
+export function offerSections(party: LocalParty, receives: Readonly<Record<RtcMediaKind, number>>): RtcSection[] {
   const sections: RtcSection[] = [];
-  for (const kind of MEDIA_KINDS) {
+  for (const kind of RTC_MEDIA_KINDS) {
     const extensions = kind === 'audio' ? AUDIO_IDS : VIDEO_IDS;
-    const line = { ...BARE, kind, protocol: 'UDP/TLS/RTP/SAVPF', receives: receives[kind] > 0, codecs: CODECS[kind], extensions };
+    const line = { ...EMPTY_SECTION, kind, protocol: 'UDP/TLS/RTP/SAVPF', receives: receives[kind] > 0, codecs: CODECS[kind], extensions };
     const codecs = sentCodecs(party.sends, kind).flatMap((name) => CODECS[kind].find((codec) => isNamed(codec, name)) ?? []);
     if (codecs.length > 0) {
       const rids = kind === 'video' ? RIDS.slice(0, party.sends.video?.layers.length) : [];
@@ -119,17 +119,17 @@ export function offerSections(party: Party, receives: Readonly<Record<MediaKind,
     }
     for (let count = codecs.length > 0 ? 1 : 0; count < receives[kind]; count++) sections.push(line);
   }
-  if (party.hasChannels) sections.push(BARE);
+  if (party.hasChannels) sections.push(EMPTY_SECTION);
   return sections.map((section, index) => ({ ...section, mid: String(index) }));
 }
 
-export function answerSections(party: Party, offered: readonly RtcSection[]): RtcSection[] {
-  const sent = new Set<MediaKind>();
+export function answerSections(party: LocalParty, offered: readonly RtcSection[]): RtcSection[] {
+  const sent = new Set<RtcMediaKind>();
   return offered.map((theirs) => {
     const { kind, mid, protocol, formats, extensions } = theirs;
-    const line = { ...BARE, kind, mid, protocol, formats };
+    const line = { ...EMPTY_SECTION, kind, mid, protocol, formats };
     if (theirs.isRejected) return { ...line, isRejected: true };
-    if (!isMedia(kind)) return { ...line, isRejected: kind !== 'application' || !party.hasChannels };
+    if (!isRtcMediaKind(kind)) return { ...line, isRejected: kind !== 'application' || !party.hasChannels };
     const known = theirs.codecs
       .filter((codec) => CODECS[kind].some(({ name }) => isNamed(codec, name)))
       .map((codec) => ({ ...codec, feedback: FEEDBACK[kind].filter((each) => codec.feedback.includes(each)) }));
@@ -140,7 +140,7 @@ export function answerSections(party: Party, offered: readonly RtcSection[]): Rt
     if (!theirs.receives || sent.has(kind) || codecs.length === 0) return receiving;
     sent.add(kind);
     const sending = { ...receiving, sends: true, codecs, stream: party.name };
-    const rids = kind === 'video' ? askedRids(theirs).slice(0, party.sends.video?.layers.length) : [];
+    const rids = kind === 'video' ? requestedRids(theirs).slice(0, party.sends.video?.layers.length) : [];
     if (rids.length <= 1) return { ...sending, source: sourceOf(party, kind, codecs) };
     return { ...sending, simulcast: { direction: 'send', rids, paused: theirs.simulcast?.paused ?? [] } };
   });
@@ -149,11 +149,11 @@ export function answerSections(party: Party, offered: readonly RtcSection[]): Rt
 /** Maximum length of a value in a one-byte header extension. */
 export const ID_CHARACTERS_MAX = 16;
 
-const askedRids = ({ simulcast, extensions }: RtcSection): readonly string[] =>
+const requestedRids = ({ simulcast, extensions }: RtcSection): readonly string[] =>
   simulcast?.direction === 'recv' && extensions.rid !== 0 ? simulcast.rids.filter(({ length }) => length <= ID_CHARACTERS_MAX) : [];
 
 /** The negotiated parameters for sending one media kind. */
-export interface Sending {
+export interface SendParameters {
   readonly mid: string;
   readonly codec: RtcCodec;
   readonly extensions: ExtensionIds;
@@ -163,22 +163,22 @@ export interface Sending {
 }
 
 /** The negotiated parameters for receiving on one m-line. */
-export interface Receiving extends Pick<RtcSection, 'mid' | 'codecs' | 'extensions' | 'source' | 'stream'> {
-  readonly kind: MediaKind;
+export interface ReceiveParameters extends Pick<RtcSection, 'mid' | 'codecs' | 'extensions' | 'source' | 'stream'> {
+  readonly kind: RtcMediaKind;
 }
 
-export interface Agreement {
-  readonly sending: Readonly<Record<MediaKind, Sending | null>>;
-  readonly receiving: readonly Receiving[];
+export interface NegotiatedMedia {
+  readonly sending: Readonly<Record<RtcMediaKind, SendParameters | null>>;
+  readonly receiving: readonly ReceiveParameters[];
 }
 
-export function agree({ sends }: Party, ours: readonly RtcSection[], theirs: readonly RtcSection[]): Agreement {
-  const sending: Record<MediaKind, Sending | null> = { audio: null, video: null };
-  const receiving: Receiving[] = [];
+export function negotiateMedia({ sends }: LocalParty, ours: readonly RtcSection[], theirs: readonly RtcSection[]): NegotiatedMedia {
+  const sending: Record<RtcMediaKind, SendParameters | null> = { audio: null, video: null };
+  const receiving: ReceiveParameters[] = [];
   for (const [index, own] of ours.entries()) {
     const { kind, mid } = own;
     const other = theirs.find((section) => section.mid === mid && section.kind === kind) ?? theirs[index];
-    if (!isMedia(kind) || other?.kind !== kind) continue;
+    if (!isRtcMediaKind(kind) || other?.kind !== kind) continue;
     const { extensions, source, stream, rateBpsMax } = other;
     const shared = other.codecs.filter((codec) => own.codecs.some(({ name }) => isNamed(codec, name)));
     // A peer that renumbers formats should send with the offered payload types (RFC 3264, 6.1), but may use its own.
@@ -186,7 +186,7 @@ export function agree({ sends }: Party, ours: readonly RtcSection[], theirs: rea
       receiving.push({ kind, mid, codecs: [...shared, ...own.codecs], extensions, source, stream });
     const codec = shared.find((each) => canSend(sends, kind, each));
     if (!own.sends || !other.receives || codec === undefined) continue;
-    const rids = (own.simulcast?.rids ?? []).map((rid) => (askedRids(other).includes(rid) ? rid : null));
+    const rids = (own.simulcast?.rids ?? []).map((rid) => (requestedRids(other).includes(rid) ? rid : null));
     const flowing = rids.map((rid) => (rid !== null && other.simulcast?.paused?.includes(rid) ? null : rid));
     sending[kind] = { mid, codec, extensions, rids: rids.some((rid) => rid !== null) ? flowing : [], rateBpsMax };
   }

@@ -7,19 +7,19 @@ import { unwrap16, write16, write24, write32 } from '../wire/big-endian.ts';
 import type { SenderReport } from '../wire/rtcp.ts';
 import { RTP_HEADER_BYTES } from '../wire/rtp.ts';
 import { ONE_BYTE_PROFILE, SEND_TIME_UNITS_PER_MS, TWO_BYTE_PROFILE } from '../wire/rtp-extensions.ts';
-import type { Estimate } from './estimate.ts';
-import type { Link } from './link/types.ts';
-import { ID_CHARACTERS_MAX, type Sending } from './negotiation.ts';
-import type { KindSeries } from './series.ts';
+import type { GccEstimator } from './estimate.ts';
+import type { WebrtcLink } from './link/types.ts';
+import { ID_CHARACTERS_MAX, type SendParameters } from './negotiation.ts';
+import type { PeerKindSeries } from './series.ts';
 
 const EXTENSIONS_AT = RTP_HEADER_BYTES + 4;
 /** Three seconds of the highest-rate profile. Must be a power of two. */
-const REMEMBERED = 1_024;
+const HISTORY_SIZE = 1_024;
 
 /** The state of one local SSRC. */
-export class Source {
+export class LocalSource {
   readonly ssrc: number;
-  readonly series: KindSeries;
+  readonly series: PeerKindSeries;
   readonly #firstTimestamp: number;
   readonly #ticksPerMs: number;
   /** Extended sequence number of the next packet. */
@@ -29,7 +29,7 @@ export class Source {
   /** The peer has sent a report about this SSRC, so MID and RID are no longer needed to identify it. */
   isKnown = false;
 
-  constructor(ssrc: number, series: KindSeries, clockRateHz: number, random32: number) {
+  constructor(ssrc: number, series: PeerKindSeries, clockRateHz: number, random32: number) {
     this.ssrc = ssrc;
     this.series = series;
     this.#ticksPerMs = clockRateHz / 1000;
@@ -51,14 +51,14 @@ export class Source {
 }
 
 /** One-byte extension headers support IDs up to 14. */
-export const hasLongHeaders = ({ extensions }: Sending): boolean => Math.max(...Object.values(extensions)) > 14;
+export const hasLongHeaders = ({ extensions }: SendParameters): boolean => Math.max(...Object.values(extensions)) > 14;
 
-export class Outlet {
+export class RtpSender {
   readonly out: Uint8Array;
   /** Send time of the packet being written. */
   nowMs = 0;
-  readonly #link: Link;
-  readonly #estimate: Estimate | null;
+  readonly #link: WebrtcLink;
+  readonly #estimate: GccEstimator | null;
   /** Send times in quarter milliseconds, which wrap. */
   readonly #sentQuarters: Int32Array;
   /** Payload sizes. Negative while the packet is reported missing, and 0 once it has arrived. */
@@ -68,15 +68,22 @@ export class Outlet {
   #isLong = false;
   #at = 0;
 
-  constructor(link: Link, out: Uint8Array, estimate: Estimate | null) {
+  constructor(link: WebrtcLink, out: Uint8Array, estimate: GccEstimator | null) {
     this.#link = link;
     this.out = out;
     this.#estimate = estimate;
-    this.#sentQuarters = new Int32Array(estimate === null ? 0 : REMEMBERED);
+    this.#sentQuarters = new Int32Array(estimate === null ? 0 : HISTORY_SIZE);
     this.#sentBytes = new Int16Array(this.#sentQuarters.length);
   }
 
-  begin({ extensions, mid }: Sending, isLong: boolean, source: Source, markerAndType: number, sequence: number, timestamp: number): void {
+  begin(
+    { extensions, mid }: SendParameters,
+    isLong: boolean,
+    source: LocalSource,
+    markerAndType: number,
+    sequence: number,
+    timestamp: number,
+  ): void {
     const { out } = this;
     out[1] = markerAndType;
     write32(out, write32(out, write16(out, 2, sequence), timestamp), source.ssrc);
@@ -85,7 +92,7 @@ export class Outlet {
     this.#isNumbered = extensions.transport !== 0;
     if (this.#isNumbered) write16(out, this.extend(extensions.transport, 2), this.#number);
     if (extensions.sendTime !== 0) write24(out, this.extend(extensions.sendTime, 3), (this.nowMs * SEND_TIME_UNITS_PER_MS) | 0);
-    if (!source.isKnown) this.name(extensions.mid, mid);
+    if (!source.isKnown) this.writeIdExtension(extensions.mid, mid);
   }
 
   /** Offset of the next extension's value. */
@@ -102,7 +109,7 @@ export class Outlet {
     return at;
   }
 
-  name(id: number, text: string): void {
+  writeIdExtension(id: number, text: string): void {
     if (id === 0 || text === '' || text.length > ID_CHARACTERS_MAX) return;
     const at = this.extend(id, text.length);
     for (let index = 0; index < text.length; index++) this.out[at + index] = text.charCodeAt(index);
@@ -119,14 +126,14 @@ export class Outlet {
     return this.#at;
   }
 
-  send(source: Source, end: number): void {
+  send(source: LocalSource, end: number): void {
     const { counts } = source.series;
     source.packets++;
     source.octets += end - this.#at;
     counts.packets_sent++;
     counts.bytes_sent += end;
     if (this.#isNumbered) {
-      const slot = this.#number++ & (REMEMBERED - 1);
+      const slot = this.#number++ & (HISTORY_SIZE - 1);
       if (this.#estimate !== null) {
         this.#sentQuarters[slot] = this.nowMs * 4;
         this.#sentBytes[slot] = end - this.#at;
@@ -136,10 +143,10 @@ export class Outlet {
   }
 
   /** Handles transport-wide feedback. See `FeedbackListener.arrival`. */
-  takeArrival(sequence: number, atMs: number): void {
+  onArrivalFeedback(sequence: number, atMs: number): void {
     const age = this.#number - unwrap16(sequence, this.#number);
-    if (this.#estimate === null || age < 1 || age > REMEMBERED) return;
-    const slot = sequence & (REMEMBERED - 1);
+    if (this.#estimate === null || age < 1 || age > HISTORY_SIZE) return;
+    const slot = sequence & (HISTORY_SIZE - 1);
     const bytes = this.#sentBytes[slot] as number;
     const isMissing = Number.isNaN(atMs);
     if (bytes === 0 || (bytes < 0 && isMissing)) return;

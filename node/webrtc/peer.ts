@@ -5,12 +5,21 @@ import type { Clock } from '../base/clock.ts';
 import { networkCause } from '../base/network-cause.ts';
 import type { Trace, TraceEvent } from '../base/trace.ts';
 import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../wire/sdp-webrtc.ts';
-import type { Channel, Link, LinkFailure, LinkListener, LinkParameters, Links } from './link/types.ts';
-import { type Agreement, agree, answerSections, isMedia, MEDIA_KINDS, offerSections, type Party, sentCodecs } from './negotiation.ts';
-import type { Wishes } from './publisher.ts';
-import type { Schedule } from './schedule.ts';
+import type { DataChannel, LinkFailure, LinkListener, LinkParameters, WebrtcLink, WebrtcLinks } from './link/types.ts';
+import {
+  answerSections,
+  isRtcMediaKind,
+  type LocalParty,
+  type NegotiatedMedia,
+  negotiateMedia,
+  offerSections,
+  RTC_MEDIA_KINDS,
+  sentCodecs,
+} from './negotiation.ts';
+import type { PublishPreferences } from './publisher.ts';
+import type { PeerScheduler } from './schedule.ts';
 import type { PeerSeries } from './series.ts';
-import { Session } from './session.ts';
+import { MediaSession } from './session.ts';
 import type { PairQuality, Peer, PeerInit } from './types.ts';
 
 const EARLY_CANDIDATES_MAX = 100;
@@ -18,8 +27,8 @@ const PUBLISHERS_MAX = 1_024;
 
 export interface PeerComponents {
   readonly clock: Clock;
-  readonly links: Links;
-  readonly schedule: Schedule;
+  readonly links: WebrtcLinks;
+  readonly schedule: PeerScheduler;
   readonly series: PeerSeries;
   readonly admitTarget: (hostPort: string) => void;
   readonly onPair: ((quality: PairQuality) => void) | undefined;
@@ -32,26 +41,26 @@ const state = (text: string): TraceEvent => ({ kind: 'state', protocol: 'webrtc'
 export class PeerConnection implements Peer, LinkListener {
   readonly #init: PeerInit;
   readonly #components: PeerComponents;
-  readonly #party: Party;
-  readonly #wishes: Wishes = { isTalking: true, unwantedLayers: 0 };
+  readonly #party: LocalParty;
+  readonly #preferences: PublishPreferences = { isTalking: true, unwantedLayers: 0 };
   readonly #publishers = new Map<string, string | null>();
-  #link: Link | null = null;
-  #session: Session | null = null;
+  #link: WebrtcLink | null = null;
+  #session: MediaSession | null = null;
   /** Serializes the creation of descriptions. */
   #describing: Promise<unknown> = Promise.resolve();
   #sections: readonly RtcSection[] | null = null;
   #version = 0;
   #remote: LinkParameters | null = null;
-  #agreement: Agreement | null = null;
+  #negotiated: NegotiatedMedia | null = null;
   #hasReducedRtcp = true;
   /** Remote candidates received before the link exists. */
-  readonly #early: (string | null)[] = [];
+  readonly #earlyCandidates: (string | null)[] = [];
   /** Local candidates, with null after the last. `#signaledCount` is the number sent to the peer, or -1 before their description. */
   #candidates: (string | null)[] = [];
-  #told = -1;
+  #signaledCount = -1;
   #onGathered: (() => void) | null = null;
-  #signalledMs: number | null = null;
-  #reachedMs: number | null = null;
+  #signaledMs: number | null = null;
+  #iceConnectedMs: number | null = null;
   #isClosed = false;
 
   constructor(init: PeerInit, components: PeerComponents) {
@@ -62,7 +71,7 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   offer({ restartsIce } = { restartsIce: false }): Promise<string | null> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       if (restartsIce && this.#link !== null) {
         this.#forgetCandidates();
         this.#link.restart();
@@ -73,17 +82,17 @@ export class PeerConnection implements Peer, LinkListener {
     });
   }
 
-  takeAnswer(sdp: string): void {
+  applyAnswer(sdp: string): void {
     const answer = this.#read(sdp, 'answer');
     if (answer === null) return;
     if (this.#link === null || this.#sections === null)
       return this.failed({ side: 'target', cause: 'sdp-garbage', detail: 'received an answer without an offer' });
     this.#apply(this.#link, this.#sections, answer);
-    this.#signalled();
+    this.#markSignaled();
   }
 
   answer(sdp: string): Promise<string | null> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       const offer = this.#read(sdp, 'offer');
       if (offer === null) return null;
       const link = this.#link ?? (await this.#open(offer.transport));
@@ -95,12 +104,12 @@ export class PeerConnection implements Peer, LinkListener {
       this.#sections = sections;
       this.#apply(link, sections, offer);
       const text = await this.#describe(link.local.setup === 'actpass' ? { ...link.local, setup: ownSetup } : link.local, sections);
-      this.#signalled();
+      this.#markSignaled();
       return text;
     });
   }
 
-  takeCredentials(ufrag: string, password: string): void {
+  applyIceCredentials(ufrag: string, password: string): void {
     if (this.#remote === null) return;
     this.#remote = { ...this.#remote, ufrag, password };
     this.#link?.setRemote(this.#remote);
@@ -108,10 +117,10 @@ export class PeerConnection implements Peer, LinkListener {
 
   addCandidate(line: string | null): void {
     if (this.#link !== null) this.#link.addCandidate(line);
-    else if (this.#early.length < EARLY_CANDIDATES_MAX) this.#early.push(line);
+    else if (this.#earlyCandidates.length < EARLY_CANDIDATES_MAX) this.#earlyCandidates.push(line);
   }
 
-  namePublisher(mid: string, publisher: string | null): void {
+  setPublisher(mid: string, publisher: string | null): void {
     const before = this.#publishers.get(mid);
     if (before === publisher || (before === undefined && this.#publishers.size >= PUBLISHERS_MAX)) return;
     if (before !== undefined || publisher === null)
@@ -120,12 +129,12 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   setTalking(isTalking: boolean): void {
-    this.#wishes.isTalking = isTalking;
+    this.#preferences.isTalking = isTalking;
   }
 
   setLayerWanted(layer: number, isWanted: boolean): void {
-    if (isWanted) this.#wishes.unwantedLayers &= ~(1 << layer);
-    else this.#wishes.unwantedLayers |= 1 << layer;
+    if (isWanted) this.#preferences.unwantedLayers &= ~(1 << layer);
+    else this.#preferences.unwantedLayers |= 1 << layer;
   }
 
   close(): void {
@@ -140,15 +149,15 @@ export class PeerConnection implements Peer, LinkListener {
     this.#components.onClosed(this);
   }
 
-  #inTurn(describe: () => Promise<string | null>): Promise<string | null> {
+  #enqueue(describe: () => Promise<string | null>): Promise<string | null> {
     const text = this.#describing.then(() => (this.#isClosed ? null : describe()));
     // The result is dropped, because it would otherwise be retained for the life of the connection.
     this.#describing = text.then(() => {});
     return text;
   }
 
-  async #open(offered: LinkParameters | null): Promise<Link | null> {
-    const { toward, iceServers, isRelayOnly, ports, channels, timeoutMs, mile } = this.#init;
+  async #open(offered: LinkParameters | null): Promise<WebrtcLink | null> {
+    const { toward, iceServers, isRelayOnly, ports, channels, timeoutMs, impairedLink } = this.#init;
     const { links, admitTarget } = this.#components;
     try {
       const link = await links.open({
@@ -159,7 +168,7 @@ export class PeerConnection implements Peer, LinkListener {
         ports,
         channels,
         timeoutMs,
-        mile,
+        impairedLink,
         admitTarget,
         listener: this,
       });
@@ -169,7 +178,7 @@ export class PeerConnection implements Peer, LinkListener {
       if (!(error instanceof Error)) throw error;
       this.failed({ ...networkCause(error), detail: error.message });
     }
-    for (const line of this.#early.splice(0)) this.#link?.addCandidate(line);
+    for (const line of this.#earlyCandidates.splice(0)) this.#link?.addCandidate(line);
     return this.#link;
   }
 
@@ -181,14 +190,14 @@ export class PeerConnection implements Peer, LinkListener {
     return null;
   }
 
-  #apply(link: Link, ours: readonly RtcSection[], theirs: RtcDescription): void {
-    const agreement = agree(this.#party, ours, theirs.sections);
-    if (this.#agreement === null) this.#judge(agreement, ours, theirs.sections);
+  #apply(link: WebrtcLink, ours: readonly RtcSection[], theirs: RtcDescription): void {
+    const negotiated = negotiateMedia(this.#party, ours, theirs.sections);
+    if (this.#negotiated === null) this.#checkNegotiated(negotiated, ours, theirs.sections);
     if (this.#isClosed) return;
-    this.#agreement = agreement;
+    this.#negotiated = negotiated;
     this.#hasReducedRtcp = theirs.hasReducedRtcp;
     this.#remote = { ...theirs.transport, setup: this.#remote?.setup ?? theirs.transport.setup };
-    this.#session?.setAgreement(agreement, theirs.hasReducedRtcp, this.#components.clock.nowMs());
+    this.#session?.setNegotiated(negotiated, theirs.hasReducedRtcp, this.#components.clock.nowMs());
     this.#components.trace?.(state(`remote description applied, ICE candidates in it: ${theirs.candidates.length}`));
     link.setRemote(this.#remote);
     for (const line of theirs.candidates) link.addCandidate(line);
@@ -196,20 +205,20 @@ export class PeerConnection implements Peer, LinkListener {
   }
 
   /** Reports any planned media that will not flow, so that missing load is never silent. */
-  #judge({ sending, receiving }: Agreement, ours: readonly RtcSection[], theirs: readonly RtcSection[]): void {
+  #checkNegotiated({ sending, receiving }: NegotiatedMedia, ours: readonly RtcSection[], theirs: readonly RtcSection[]): void {
     const { sends } = this.#party;
     const namesOf = ({ codecs }: RtcSection): string => [...new Set(codecs.map(({ name }) => name))].slice(0, 8).join(', ');
-    const untaken = MEDIA_KINDS.filter((kind) => sends[kind] !== null && sending[kind] === null);
-    const unknown = theirs.filter((section, index) => isMedia(section.kind) && section.sends && ours[index]?.isRejected);
-    const complaints = [
-      ...untaken.map((kind) => `the server does not accept the offered ${kind} (${sentCodecs(sends, kind).join(', ')})`),
+    const declined = RTC_MEDIA_KINDS.filter((kind) => sends[kind] !== null && sending[kind] === null);
+    const unknown = theirs.filter((section, index) => isRtcMediaKind(section.kind) && section.sends && ours[index]?.isRejected);
+    const problems = [
+      ...declined.map((kind) => `the server does not accept the offered ${kind} (${sentCodecs(sends, kind).join(', ')})`),
       ...unknown.slice(0, 2).map((section) => `the server's ${section.kind} uses no supported format (${namesOf(section)})`),
     ];
     const isIdle = sending.audio === null && sending.video === null && receiving.length === 0;
-    if (isIdle && complaints.length > 0) this.failed({ side: 'target', cause: 'sdp-refused', detail: complaints.join('; ') });
-    else for (const complaint of complaints) this.#init.onTrouble('sdp-refused', complaint);
+    if (isIdle && problems.length > 0) this.failed({ side: 'target', cause: 'sdp-refused', detail: problems.join('; ') });
+    else for (const problem of problems) this.#init.onProblem('sdp-refused', problem);
     if (sending.video?.rids.length === 0 && (sends.video?.layers.length ?? 0) > 1)
-      this.#init.onTrouble('sdp-refused', 'the server does not accept simulcast, so only the largest layer is sent');
+      this.#init.onProblem('sdp-refused', 'the server does not accept simulcast, so only the largest layer is sent');
   }
 
   async #describe(transport: LinkParameters, sections: readonly RtcSection[]): Promise<string | null> {
@@ -220,7 +229,7 @@ export class PeerConnection implements Peer, LinkListener {
         this.#onGathered = resolve;
       });
     if (this.#isClosed) return null;
-    const known = isTrickling ? this.#candidates.slice(0, Math.max(0, this.#told)) : this.#candidates;
+    const known = isTrickling ? this.#candidates.slice(0, Math.max(0, this.#signaledCount)) : this.#candidates;
     if (isTrickling) clock.at(clock.nowMs(), () => this.#trickle());
     const candidates = known.filter((line) => line !== null);
     const description = { transport, sections, candidates, hasAllCandidates: known.includes(null), hasReducedRtcp: this.#hasReducedRtcp };
@@ -229,27 +238,28 @@ export class PeerConnection implements Peer, LinkListener {
 
   #trickle(): void {
     const mid = this.#sections?.find(({ isRejected }) => !isRejected)?.mid ?? '0';
-    this.#told = Math.max(0, this.#told);
-    while (!this.#isClosed && this.#told < this.#candidates.length) this.#init.onCandidate?.(this.#candidates[this.#told++] ?? null, mid);
+    this.#signaledCount = Math.max(0, this.#signaledCount);
+    while (!this.#isClosed && this.#signaledCount < this.#candidates.length)
+      this.#init.onCandidate?.(this.#candidates[this.#signaledCount++] ?? null, mid);
   }
 
   #forgetCandidates(): void {
     this.#candidates = [];
-    this.#told = -1;
+    this.#signaledCount = -1;
   }
 
   /** Returns when the first offer/answer exchange completed, and records the signaling time once. */
-  #signalled(): number {
-    if (this.#signalledMs !== null) return this.#signalledMs;
-    this.#signalledMs = this.#components.clock.nowMs();
-    if (!this.#isClosed) this.#components.series.signallingMs.record(this.#signalledMs - this.#init.dueMs);
-    return this.#signalledMs;
+  #markSignaled(): number {
+    if (this.#signaledMs !== null) return this.#signaledMs;
+    this.#signaledMs = this.#components.clock.nowMs();
+    if (!this.#isClosed) this.#components.series.signalingMs.record(this.#signaledMs - this.#init.dueMs);
+    return this.#signaledMs;
   }
 
   candidate(line: string | null): void {
     this.#components.trace?.(state(line === null ? 'ICE gathering complete' : `local ICE ${line}`));
     this.#candidates.push(line);
-    if (this.#told >= 0) this.#trickle();
+    if (this.#signaledCount >= 0) this.#trickle();
     if (line === null) this.#onGathered?.();
   }
 
@@ -257,22 +267,22 @@ export class PeerConnection implements Peer, LinkListener {
     const { series } = this.#components;
     this.#components.trace?.(state(`ICE connected through a ${kind} candidate`));
     series.countPath(kind);
-    if (this.#reachedMs === null) series.iceMs.record(Math.max(0, atMs - this.#signalled()));
-    this.#reachedMs ??= atMs;
+    if (this.#iceConnectedMs === null) series.iceMs.record(Math.max(0, atMs - this.#markSignaled()));
+    this.#iceConnectedMs ??= atMs;
   }
 
   secured(atMs: number): void {
     const { clock, links, schedule, series, onPair } = this.#components;
     const peer = this.#init;
     const link = this.#link;
-    if (link === null || this.#agreement === null) return;
+    if (link === null || this.#negotiated === null) return;
     this.#components.trace?.(state('DTLS handshake complete'));
-    series.dtlsMs.record(Math.max(0, atMs - (this.#reachedMs ?? atMs)));
+    series.dtlsMs.record(Math.max(0, atMs - (this.#iceConnectedMs ?? atMs)));
     series.joinMs.record(Math.max(0, atMs - peer.dueMs));
-    this.#session = new Session(
+    this.#session = new MediaSession(
       {
         party: this.#party,
-        wishes: this.#wishes,
+        preferences: this.#preferences,
         publishers: this.#publishers,
         rng: peer.rng,
         out: links.out,
@@ -285,23 +295,23 @@ export class PeerConnection implements Peer, LinkListener {
       },
       atMs,
     );
-    this.#session.setAgreement(this.#agreement, this.#hasReducedRtcp, atMs);
+    this.#session.setNegotiated(this.#negotiated, this.#hasReducedRtcp, atMs);
     peer.onConnected();
   }
 
   rtp(bytes: Uint8Array, start: number, end: number, atMs: number): void {
-    this.#session?.takeRtp(bytes, start, end, atMs);
+    this.#session?.onRtp(bytes, start, end, atMs);
   }
 
   rtcp(bytes: Uint8Array, start: number, end: number, atMs: number): void {
-    this.#session?.takeRtcp(bytes.subarray(start, end), atMs);
+    this.#session?.onRtcp(bytes.subarray(start, end), atMs);
   }
 
   rejected(kind: string): void {
     this.#components.series.reject(kind);
   }
 
-  channel(channel: Channel): void {
+  channel(channel: DataChannel): void {
     this.#init.onChannel?.(channel);
   }
 

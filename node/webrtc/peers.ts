@@ -7,7 +7,7 @@ import type { GroupContext } from '../endpoints/endpoint.ts';
 import { createUdpNetwork } from '../media/udp-network.ts';
 import { createLinks } from './link/links.ts';
 import { type PeerComponents, PeerConnection } from './peer.ts';
-import { Schedule } from './schedule.ts';
+import { PeerScheduler } from './schedule.ts';
 import { createPeerSeries } from './series.ts';
 import type { PairQuality, Peer, Peers } from './types.ts';
 
@@ -21,23 +21,23 @@ const OVERFLOWS = ['EAGAIN', 'ENOBUFS'];
 function createShared(clock: Clock) {
   const network = createUdpNetwork({ nowMs: clock.nowMs });
   const links = createLinks({ clock, network });
-  const schedule = new Schedule(clock.nowMs(), network.wake);
-  const leaveTurns = network.joinTurns((nowMs) => schedule.advance(nowMs));
-  let told = { drops: 0, unsent: 0 };
+  const schedule = new PeerScheduler(clock.nowMs(), network.wake);
+  const removeTask = network.addTask((nowMs) => schedule.advance(nowMs));
+  let reported = { drops: 0, unsent: 0 };
   return {
     links,
     schedule,
     users: 0,
-    tell(health: PeersInit['health']): void {
+    reportHealth(health: PeersInit['health']): void {
       const { receiveDrops: drops, sendFailures } = network.counters();
       const unsent = OVERFLOWS.reduce((sum, code) => sum + (sendFailures.get(code) ?? 0), 0);
       for (const taint of [schedule.takeTaint(), links.takeTaint?.()]) if (taint) health.taint(taint);
-      if (unsent > told.unsent) health.taint('media could not be sent');
-      if (drops > told.drops) health.socketDrops(drops - told.drops);
-      told = { drops, unsent };
+      if (unsent > reported.unsent) health.taint('media could not be sent');
+      if (drops > reported.drops) health.socketDrops(drops - reported.drops);
+      reported = { drops, unsent };
     },
     close(): void {
-      leaveTurns();
+      removeTask();
       links.close();
       network.close();
     },
@@ -63,7 +63,7 @@ export function openPeers({ clock, recorder, health, admitTarget, onPair, trace 
     },
     flush() {
       series.flush();
-      shared.tell(health);
+      shared.reportHealth(health);
     },
     close() {
       for (const peer of peers) peer.close();

@@ -1,7 +1,7 @@
 // Named media profiles for publishing. The bitrates are close to those that browsers and SFU clients choose for these
 // resolutions.
 
-import type { AudioProfile, Profile, VideoLayer, VideoProfile } from './types.ts';
+import type { AudioProfile, PublishProfile, VideoLayer, VideoProfile } from './types.ts';
 
 const voice: AudioProfile = { rateBps: 32_000, hasDtx: true };
 
@@ -18,7 +18,7 @@ const SMALL: VideoLayer = { height: 180, rateBps: 150_000 };
 const MEDIUM: VideoLayer = { height: 360, rateBps: 500_000 };
 const LARGE: VideoLayer = { height: 720, rateBps: 1_400_000 };
 
-export const PROFILES = {
+export const PUBLISH_PROFILES = {
   audio: { audio: { ...voice, hasDtx: false }, video: null },
   talker: { audio: voice, video: null },
   'camera-360p': { audio: voice, video: video(30, MEDIUM) },
@@ -26,6 +26,6 @@ export const PROFILES = {
   'camera-720p-simulcast': { audio: voice, video: video(30, SMALL, MEDIUM, LARGE) },
   screen: { audio: null, video: video(5, { height: 1080, rateBps: 800_000 }) },
   viewer: { audio: null, video: null },
-} as const satisfies Record<string, Profile>;
+} as const satisfies Record<string, PublishProfile>;
 
-export type ProfileName = keyof typeof PROFILES;
+export type PublishProfileName = keyof typeof PUBLISH_PROFILES;

@@ -5,46 +5,46 @@
 import type { Rng } from '../base/rng.ts';
 import type { ReportBlock, SenderReport } from '../wire/rtcp.ts';
 import type { FeedbackListener } from '../wire/rtcp-feedback.ts';
-import { Encoding } from './encoding.ts';
-import { Estimate } from './estimate.ts';
-import type { Link } from './link/types.ts';
+import { VideoEncoding } from './encoding.ts';
+import { GccEstimator } from './estimate.ts';
+import type { WebrtcLink } from './link/types.ts';
 import { AUDIO_FRAME_MS, Microphone } from './microphone.ts';
-import { type Agreement, type Party, videoSource } from './negotiation.ts';
-import { Outlet, Source } from './outlet.ts';
-import { onGrid, type Schedule } from './schedule.ts';
+import { type LocalParty, type NegotiatedMedia, videoSource } from './negotiation.ts';
+import { LocalSource, RtpSender } from './outlet.ts';
+import { onGrid, type PeerScheduler } from './schedule.ts';
 import type { PeerSeries } from './series.ts';
-import type { MediaKind, Profile, VideoLayer } from './types.ts';
+import type { PublishProfile, RtcMediaKind, VideoLayer } from './types.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
 /** An upper layer pauses if it would get less than this fraction of its bitrate. The lowest layer always gets the minimum. */
-const LAYER_SHARE_MIN = 0.4;
+const LAYER_FRACTION_MIN = 0.4;
 const VIDEO_BPS_MIN = 30_000;
 
 /** Sending preferences of the participant and its server, which may be set before anything is sent. */
-export interface Wishes {
+export interface PublishPreferences {
   isTalking: boolean;
   /** A bit mask, one bit per layer. */
   unwantedLayers: number;
 }
 
-export interface PublisherInit {
-  readonly party: Party;
-  readonly wishes: Readonly<Wishes>;
+export interface MediaPublisherInit {
+  readonly party: LocalParty;
+  readonly preferences: Readonly<PublishPreferences>;
   readonly rng: Rng;
-  readonly link: Link;
+  readonly link: WebrtcLink;
   readonly out: Uint8Array;
-  readonly schedule: Schedule;
+  readonly schedule: PeerScheduler;
   readonly series: PeerSeries;
 }
 
-export class Publisher implements FeedbackListener {
-  readonly #init: PublisherInit;
-  readonly #profile: Profile;
-  readonly #outlet: Outlet;
-  readonly #estimate: Estimate | null;
+export class MediaPublisher implements FeedbackListener {
+  readonly #init: MediaPublisherInit;
+  readonly #profile: PublishProfile;
+  readonly #sender: RtpSender;
+  readonly #estimate: GccEstimator | null;
   readonly #microphone: Microphone | null;
-  readonly #encodings: readonly Encoding[];
-  readonly #sources: readonly Source[];
+  readonly #encodings: readonly VideoEncoding[];
+  readonly #sources: readonly LocalSource[];
   #audioDueMs = NEVER;
   /** Not yet rounded to the scheduler's grid. */
   #videoDueMs = NEVER;
@@ -56,26 +56,26 @@ export class Publisher implements FeedbackListener {
   #hasArrivals = false;
   #reportMs: number;
 
-  constructor(init: PublisherInit, nowMs: number) {
+  constructor(init: MediaPublisherInit, nowMs: number) {
     const { party, rng, series } = init;
     const { audio, video } = party.sends;
     this.#init = init;
     this.#profile = party.sends;
     this.#reportMs = nowMs;
-    this.#estimate = video && new Estimate(video.layers.reduce((sum, { rateBps }) => sum + rateBps, audio?.rateBps ?? 0));
-    const outlet = new Outlet(init.link, init.out, this.#estimate);
-    this.#outlet = outlet;
-    this.#microphone = audio && new Microphone(audio, new Source(party.ssrc, series.audio, 48_000, rng.uint32()), outlet);
-    const sourceOf = (ssrc: number): Source => new Source(ssrc, series.video, 90_000, rng.uint32());
+    this.#estimate = video && new GccEstimator(video.layers.reduce((sum, { rateBps }) => sum + rateBps, audio?.rateBps ?? 0));
+    const sender = new RtpSender(init.link, init.out, this.#estimate);
+    this.#sender = sender;
+    this.#microphone = audio && new Microphone(audio, new LocalSource(party.ssrc, series.audio, 48_000, rng.uint32()), sender);
+    const sourceOf = (ssrc: number): LocalSource => new LocalSource(ssrc, series.video, 90_000, rng.uint32());
     this.#encodings =
       video?.layers.map((layer, index) => {
         const { ssrc, repairSsrc } = videoSource(party, index);
-        return new Encoding(video, layer, sourceOf(ssrc), sourceOf(repairSsrc), outlet);
+        return new VideoEncoding(video, layer, sourceOf(ssrc), sourceOf(repairSsrc), sender);
       }) ?? [];
     this.#sources = [this.#microphone, ...this.#encodings].flatMap((sender) => sender?.source ?? []);
   }
 
-  setSending({ audio, video }: Agreement['sending'], nowMs: number): void {
+  setSending({ audio, video }: NegotiatedMedia['sending'], nowMs: number): void {
     const startMs = onGrid(nowMs + this.#init.rng.below(AUDIO_FRAME_MS));
     const dueMs = (beforeMs: number): number => (beforeMs === NEVER ? startMs : beforeMs);
     this.#audioDueMs = audio === null ? NEVER : dueMs(this.#audioDueMs);
@@ -87,7 +87,7 @@ export class Publisher implements FeedbackListener {
     const isSingle = video?.rids.length === 0;
     for (const [index, encoding] of this.#encodings.entries()) {
       const rid = isSingle && index === 0 ? '' : (video?.rids[index] ?? null);
-      if (rid !== null && !encoding.isAgreed) this.#estimate?.beginAnew();
+      if (rid !== null && !encoding.isNegotiated) this.#estimate?.probe();
       encoding.setSending(rid === null ? null : video, layers.at(isSingle ? -1 : index) as VideoLayer, rid ?? '');
     }
   }
@@ -98,14 +98,14 @@ export class Publisher implements FeedbackListener {
 
   /** Must be called before feedback is handled, because the packets that it triggers are sent immediately. */
   setNow(nowMs: number): void {
-    this.#outlet.nowMs = nowMs;
+    this.#sender.nowMs = nowMs;
   }
 
   /** Sends what is due, and returns the next due time. */
-  turn(nowMs: number): number {
+  sendDue(nowMs: number): number {
     this.setNow(nowMs);
     for (; this.#audioDueMs <= nowMs; this.#audioDueMs += AUDIO_FRAME_MS)
-      if (this.#admit(nowMs - this.#audioDueMs)) this.#microphone?.capture(this.#audioDueMs, this.#init.wishes.isTalking);
+      if (this.#admit(nowMs - this.#audioDueMs)) this.#microphone?.capture(this.#audioDueMs, this.#init.preferences.isTalking);
     for (; onGrid(this.#videoDueMs) <= nowMs; this.#videoDueMs += 1000 / (this.#profile.video?.framesPerSecond ?? 1))
       if (this.#admit(nowMs - onGrid(this.#videoDueMs))) this.#capture(onGrid(this.#videoDueMs));
     if (this.#isBursting) {
@@ -126,20 +126,20 @@ export class Publisher implements FeedbackListener {
   }
 
   #wantedBps(index: number): number {
-    const { isAgreed, layer } = this.#encodings[index] as Encoding;
-    return isAgreed && ((this.#init.wishes.unwantedLayers >> index) & 1) === 0 ? layer.rateBps : 0;
+    const { isNegotiated, layer } = this.#encodings[index] as VideoEncoding;
+    return isNegotiated && ((this.#init.preferences.unwantedLayers >> index) & 1) === 0 ? layer.rateBps : 0;
   }
 
   #capture(dueMs: number): void {
-    const { unwantedLayers } = this.#init.wishes;
-    if ((this.#unwantedLayers & ~unwantedLayers) !== 0) this.#estimate?.beginAnew();
+    const { unwantedLayers } = this.#init.preferences;
+    if ((this.#unwantedLayers & ~unwantedLayers) !== 0) this.#estimate?.probe();
     this.#unwantedLayers = unwantedLayers;
     const allBps = this.#profile.video?.isAdaptive ? this.#videoBps() : NEVER;
     let usedBps = 0;
     for (let index = 0; index < this.#encodings.length; index++) {
       const wantedBps = this.#wantedBps(index);
       const leftBps = allBps - usedBps;
-      const rateBps = usedBps > 0 && leftBps < wantedBps * LAYER_SHARE_MIN ? 0 : Math.min(wantedBps, leftBps);
+      const rateBps = usedBps > 0 && leftBps < wantedBps * LAYER_FRACTION_MIN ? 0 : Math.min(wantedBps, leftBps);
       this.#encodings[index]?.capture(dueMs, rateBps);
       usedBps += rateBps;
     }
@@ -148,23 +148,23 @@ export class Publisher implements FeedbackListener {
 
   endInterval(): void {
     const wantedBps = this.#encodings.reduce((sum, _, index) => sum + this.#wantedBps(index), 0);
-    if (wantedBps > 0) this.#init.series.grantedShare.record(Math.min(1, this.#videoBps() / wantedBps));
+    if (wantedBps > 0) this.#init.series.grantedRatio.record(Math.min(1, this.#videoBps() / wantedBps));
   }
 
-  reports(kind: MediaKind, nowMs: number): SenderReport[] {
+  reports(kind: RtcMediaKind, nowMs: number): SenderReport[] {
     return this.#sources
       .filter(({ packets, series }) => packets > 0 && series === this.#init.series[kind])
       .map((source) => source.report(nowMs));
   }
 
   /** Returns false if the block is not about a local stream. */
-  takeReport({ ssrc, fractionLost }: ReportBlock, atMs: number): boolean {
+  onReportBlock({ ssrc, fractionLost }: ReportBlock, atMs: number): boolean {
     const source = this.#sources.find((each) => each.ssrc === ssrc);
     if (source === undefined) return false;
     source.isKnown = true;
     source.series.sentLossShare.record(fractionLost / 256);
     if (!this.#hasArrivals && source === this.#encodings.find((_, index) => this.#wantedBps(index) > 0)?.source) {
-      this.#estimate?.reported(fractionLost / 256, atMs - this.#reportMs);
+      this.#estimate?.onLossReport(fractionLost / 256, atMs - this.#reportMs);
       this.#reportMs = atMs;
     }
     return true;
@@ -177,7 +177,7 @@ export class Publisher implements FeedbackListener {
 
   keyRequest(ssrc: number): void {
     this.#init.series.keyRequests.peer.add(1);
-    this.#encodingOf(ssrc)?.wantKeyFrame();
+    this.#encodingOf(ssrc)?.requestKeyFrame();
   }
 
   /** 0 removes the limit. */
@@ -187,10 +187,10 @@ export class Publisher implements FeedbackListener {
 
   arrival(sequence: number, atMs: number): void {
     this.#hasArrivals = true;
-    this.#outlet.takeArrival(sequence, atMs);
+    this.#sender.onArrivalFeedback(sequence, atMs);
   }
 
-  #encodingOf(ssrc: number): Encoding | undefined {
+  #encodingOf(ssrc: number): VideoEncoding | undefined {
     return this.#encodings.find(({ source }) => source.ssrc === ssrc);
   }
 }

@@ -4,19 +4,19 @@
 
 import { write32 } from '../wire/big-endian.ts';
 import { type ReportBlock, type RtcpPacket, SDES_CNAME, type SenderReport, writeRtcp } from '../wire/rtcp.ts';
-import type { Link } from './link/types.ts';
-import type { Party } from './negotiation.ts';
+import type { WebrtcLink } from './link/types.ts';
+import type { LocalParty } from './negotiation.ts';
 
 const EMPTY_REPORT = 0x80c9_0001;
 
-export class RtcpOut {
+export class RtcpSender {
   readonly out: Uint8Array;
   readonly ssrc: number;
   isReduced = false;
-  readonly #link: Link;
+  readonly #link: WebrtcLink;
   readonly #cname: string;
 
-  constructor(link: Link, out: Uint8Array, { ssrc, name }: Party) {
+  constructor(link: WebrtcLink, out: Uint8Array, { ssrc, name }: LocalParty) {
     this.#link = link;
     this.out = out;
     this.ssrc = ssrc;

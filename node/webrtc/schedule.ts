@@ -4,7 +4,7 @@
 import { LATENESS_P95_MS_MAX } from '../media/engine.ts';
 import { SKIP_MS } from '../media/pacer.ts';
 import { LatenessMeter } from '../media/series-counts.ts';
-import { Wheel } from '../media/wheel.ts';
+import { IndexedTimerWheel } from '../media/wheel.ts';
 
 /** Due times are rounded up to this. A wake-up costs as much as ten packets, and a browser's pacer is no finer. */
 const GRID_MS = 5;
@@ -12,30 +12,30 @@ const HORIZON_MS = 50;
 
 export const onGrid = (ms: number): number => Math.ceil(ms / GRID_MS) * GRID_MS;
 
-export interface Scheduled {
+export interface ScheduledPeer {
   /** Does the due work and schedules the next run. */
-  turn(nowMs: number): void;
+  runDue(nowMs: number): void;
 }
 
-export class Schedule {
-  readonly #wheel: Wheel;
+export class PeerScheduler {
+  readonly #wheel: IndexedTimerWheel;
   readonly #wake: () => void;
-  readonly #members: (Scheduled | undefined)[] = [];
+  readonly #members: (ScheduledPeer | undefined)[] = [];
   readonly #free: number[] = [];
   readonly #lateness = new LatenessMeter();
-  #hasLeftOut = false;
+  #hasSkipped = false;
   #nowMs: number;
   /** The time that `advance` last returned. */
   #quietUntilMs = Number.POSITIVE_INFINITY;
 
   /** `wake` requests an `advance` earlier than the time it returned. */
   constructor(nowMs: number, wake: () => void) {
-    this.#wheel = new Wheel(nowMs);
+    this.#wheel = new IndexedTimerWheel(nowMs);
     this.#nowMs = nowMs;
     this.#wake = wake;
   }
 
-  join(member: Scheduled): number {
+  join(member: ScheduledPeer): number {
     const id = this.#free.pop() ?? this.#members.length;
     this.#members[id] = member;
     return id;
@@ -61,20 +61,20 @@ export class Schedule {
     return this.#quietUntilMs;
   }
 
-  readonly #fire = (id: number): void => this.#members[id]?.turn(this.#nowMs);
+  readonly #fire = (id: number): void => this.#members[id]?.runDue(this.#nowMs);
 
   /** Records a frame's lateness, and returns whether it should still be sent. */
   admit(lateMs: number): boolean {
     this.#lateness.add(lateMs);
-    this.#hasLeftOut ||= lateMs > SKIP_MS;
+    this.#hasSkipped ||= lateMs > SKIP_MS;
     return lateMs <= SKIP_MS;
   }
 
   /** Returns the reason that the generator tainted the measurements since the last call, or null. */
   takeTaint(): string | null {
     const isLate = this.#lateness.takePercentile(95) > LATENESS_P95_MS_MAX;
-    const hasLeftOut = this.#hasLeftOut;
-    this.#hasLeftOut = false;
-    return hasLeftOut ? `media skipped: it was more than ${SKIP_MS} ms late` : isLate ? 'media sent late' : null;
+    const hasSkipped = this.#hasSkipped;
+    this.#hasSkipped = false;
+    return hasSkipped ? `media skipped: it was more than ${SKIP_MS} ms late` : isLate ? 'media sent late' : null;
   }
 }

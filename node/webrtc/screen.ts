@@ -6,33 +6,33 @@
 const TICKS_PER_MS = 90;
 const FREEZE_MS_MIN = 150;
 /** An ongoing freeze counts only after this long, because the publisher may have left and the notification may still be in flight. */
-const UNENDED_MS_MIN = 1_000;
+const ONGOING_FREEZE_MS_MIN = 1_000;
 const HELD_MAX = 2_000;
 /** LiveKit ends a video with black keyframes of 8 or 2 lines, which do not reflect its resolution. */
 const BLANK_HEIGHT_MAX = 16;
 
 /** Sentinel values for a keyframe's height. */
-export const NO_KEY = -1;
+export const NOT_KEY_FRAME = -1;
 export const NO_PAYLOAD = -2;
 
-export interface ScreenListener {
+export interface VideoPlaybackListener {
   firstFrame(atMs: number): void;
   freeze(durationMs: number): void;
   isAwaited(sequence: number): boolean;
 }
 
-export interface Seen {
+export interface PlaybackStats {
   readonly spanMs: number;
   readonly frames: number;
   readonly meanHeight: number;
   readonly frozenMs: number;
 }
 
-export class Screen {
+export class VideoPlayback {
   /** Height from the last keyframe that specified one. */
   height = 0;
-  needsKey = true;
-  readonly #listener: ScreenListener;
+  needsKeyFrame = true;
+  readonly #listener: VideoPlaybackListener;
   readonly #held = new Map<number, { readonly timestamp: number; readonly isLast: boolean; readonly keyHeight: number }>();
   /** Sequence number of the next packet to decode. */
   #next = -1;
@@ -48,29 +48,29 @@ export class Screen {
   #frozenMs = 0;
   #frozenUntilMs = 0;
 
-  constructor(listener: ScreenListener) {
+  constructor(listener: VideoPlaybackListener) {
     this.#listener = listener;
   }
 
-  get hasPicture(): boolean {
+  get hasShownFrame(): boolean {
     return !Number.isNaN(this.#shownMs);
   }
 
   /** Accepts each packet once, in any order. */
-  take(sequence: number, timestamp: number, isLast: boolean, keyHeight: number, atMs: number): void {
+  onPacket(sequence: number, timestamp: number, isLast: boolean, keyHeight: number, atMs: number): void {
     if (sequence < this.#next) return;
     if (sequence === this.#next) this.#decode(timestamp, isLast, keyHeight, atMs);
     else {
       // A keyframe does not depend on earlier packets, except for its own first packets.
-      const isNewKey = keyHeight >= 0 && (timestamp !== this.#timestamp || this.needsKey);
+      const isNewKey = keyHeight >= 0 && (timestamp !== this.#timestamp || this.needsKeyFrame);
       if (isNewKey || this.#held.size >= HELD_MAX) this.#skipTo(sequence);
       this.#held.set(sequence, { timestamp, isLast, keyHeight });
     }
-    this.goOn(atMs);
+    this.drain(atMs);
   }
 
   /** Decodes held packets up to the next awaited one. Must be called after giving up on a packet. */
-  goOn(atMs: number): void {
+  drain(atMs: number): void {
     while (this.#held.size > 0) {
       const packet = this.#held.get(this.#next);
       if (packet !== undefined) {
@@ -91,7 +91,7 @@ export class Screen {
     for (const each of this.#held.keys()) if (each < sequence) this.#held.delete(each);
     this.#next = sequence;
     this.#isInFrame = false;
-    this.needsKey = true;
+    this.needsKeyFrame = true;
   }
 
   #decode(timestamp: number, isLast: boolean, keyHeight: number, atMs: number): void {
@@ -99,7 +99,7 @@ export class Screen {
     if (keyHeight === NO_PAYLOAD) return;
     // A server that drops upper layers may drop the marker bit with them.
     if (this.#isInFrame && timestamp !== this.#timestamp) this.#show(atMs);
-    if (keyHeight >= 0) this.needsKey = false;
+    if (keyHeight >= 0) this.needsKeyFrame = false;
     if (keyHeight > (this.height === 0 ? 0 : BLANK_HEIGHT_MAX)) this.height = keyHeight;
     this.#timestamp = timestamp;
     this.#isInFrame = !isLast;
@@ -107,13 +107,13 @@ export class Screen {
   }
 
   #show(atMs: number): void {
-    if (this.needsKey) return;
-    if (this.hasPicture) {
+    if (this.needsKeyFrame) return;
+    if (this.hasShownFrame) {
       const stepMs = ((this.#timestamp - this.#shownTimestamp) | 0) / TICKS_PER_MS;
       if (stepMs === 0) return;
       this.#frames++;
       this.#heightSum += this.height;
-      if (Number.isNaN(this.#paceMs)) this.#paceMs = Math.min(Math.abs(stepMs), UNENDED_MS_MIN);
+      if (Number.isNaN(this.#paceMs)) this.#paceMs = Math.min(Math.abs(stepMs), ONGOING_FREEZE_MS_MIN);
       if (this.#maybeFreeze(atMs, 0)) this.#listener.freeze(atMs - this.#shownMs);
       // One long interval barely changes the expected interval, but a lower frame rate does within a few frames.
       this.#paceMs += (Math.min(Math.abs(stepMs), this.#freezeMs()) - this.#paceMs) / 8;
@@ -126,7 +126,7 @@ export class Screen {
   }
 
   #freezeMs(): number {
-    return Number.isNaN(this.#paceMs) ? UNENDED_MS_MIN : Math.max(3 * this.#paceMs, this.#paceMs + FREEZE_MS_MIN);
+    return Number.isNaN(this.#paceMs) ? ONGOING_FREEZE_MS_MIN : Math.max(3 * this.#paceMs, this.#paceMs + FREEZE_MS_MIN);
   }
 
   #maybeFreeze(atMs: number, leastMs: number): boolean {
@@ -140,18 +140,18 @@ export class Screen {
    * Returns the statistics since the last call, or null if no frame was ever shown. With `isEnd`, an ongoing freeze is
    * reported with its duration so far.
    */
-  takeSeen(nowMs: number, isEnd: boolean): Seen | null {
-    if (!this.hasPicture) return null;
-    const isFrozen = this.#maybeFreeze(nowMs, UNENDED_MS_MIN);
+  takeStats(nowMs: number, isEnd: boolean): PlaybackStats | null {
+    if (!this.hasShownFrame) return null;
+    const isFrozen = this.#maybeFreeze(nowMs, ONGOING_FREEZE_MS_MIN);
     if (isFrozen && isEnd) this.#listener.freeze(nowMs - this.#shownMs);
     // The time after the last frame belongs to the next interval, which can tell whether it was a freeze.
     const untilMs = Math.max(this.#spanStartMs, isFrozen ? nowMs : this.#shownMs);
     const meanHeight = this.#heightSum / Math.max(1, this.#frames);
-    const seen = { spanMs: untilMs - this.#spanStartMs, frames: this.#frames, meanHeight, frozenMs: this.#frozenMs };
+    const stats = { spanMs: untilMs - this.#spanStartMs, frames: this.#frames, meanHeight, frozenMs: this.#frozenMs };
     this.#spanStartMs = untilMs;
     this.#frames = 0;
     this.#heightSum = 0;
     this.#frozenMs = 0;
-    return seen;
+    return stats;
   }
 }

@@ -1,11 +1,11 @@
 // Resolves the series of metrics.ts once per group. Per-packet counts accumulate in plain numbers until `flush`.
 
 import type { Recorder } from '../report/stats-types.ts';
-import type { MediaKind } from './types.ts';
+import type { RtcMediaKind } from './types.ts';
 
 const COUNTED = ['packets_sent', 'bytes_sent', 'packets_received', 'bytes_received'] as const;
 
-function createKindSeries(recorder: Recorder, media: MediaKind) {
+function createKindSeries(recorder: Recorder, media: RtcMediaKind) {
   const tags = { media };
   return {
     counts: { packets_sent: 0, bytes_sent: 0, packets_received: 0, bytes_received: 0 },
@@ -26,7 +26,7 @@ export function createPeerSeries(recorder: Recorder) {
   return {
     ...kinds,
     joinMs: recorder.trend('webrtc_join'),
-    signallingMs: recorder.trend('webrtc_signalling'),
+    signalingMs: recorder.trend('webrtc_signalling'),
     iceMs: recorder.trend('webrtc_ice'),
     dtlsMs: recorder.trend('webrtc_dtls'),
     firstKeyFrameMs: recorder.trend('webrtc_first_key_frame'),
@@ -35,7 +35,7 @@ export function createPeerSeries(recorder: Recorder) {
     frameRate: recorder.trend('webrtc_frame_rate'),
     frameHeight: recorder.trend('webrtc_frame_height'),
     roundTripMs: recorder.trend('webrtc_rtt'),
-    grantedShare: recorder.trend('webrtc_bandwidth_granted'),
+    grantedRatio: recorder.trend('webrtc_bandwidth_granted'),
     sendLatenessMs: recorder.trend('webrtc_send_lateness'),
     nacks: bySide('webrtc_nacks'),
     keyRequests: bySide('webrtc_key_requests'),
@@ -54,10 +54,10 @@ export function createPeerSeries(recorder: Recorder) {
 }
 
 export type PeerSeries = ReturnType<typeof createPeerSeries>;
-export type KindSeries = ReturnType<typeof createKindSeries>;
+export type PeerKindSeries = ReturnType<typeof createKindSeries>;
 
 /** Adds `some` true samples out of `all` to a rate. */
-export function addShare(rate: ReturnType<Recorder['rate']>, some: number, all: number): void {
+export function addRatio(rate: ReturnType<Recorder['rate']>, some: number, all: number): void {
   if (some > 0) rate.add(true, some);
   if (all > some) rate.add(false, all - some);
 }

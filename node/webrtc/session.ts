@@ -5,69 +5,69 @@ import type { Clock } from '../base/clock.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
 import { parseRtcp, type ReportBlock } from '../wire/rtcp.ts';
 import { readFeedback } from '../wire/rtcp-feedback.ts';
-import { ASK_AFTER_MS } from './gaps.ts';
-import { type Agreement, MEDIA_KINDS } from './negotiation.ts';
-import { Publisher, type PublisherInit } from './publisher.ts';
-import { RtcpOut } from './rtcp-out.ts';
-import { onGrid, type Scheduled } from './schedule.ts';
-import { Subscriber, type SubscriberInit } from './subscriber.ts';
+import { NACK_DELAY_MS } from './gaps.ts';
+import { type NegotiatedMedia, RTC_MEDIA_KINDS } from './negotiation.ts';
+import { MediaPublisher, type MediaPublisherInit } from './publisher.ts';
+import { RtcpSender } from './rtcp-out.ts';
+import { onGrid, type ScheduledPeer } from './schedule.ts';
+import { MediaSubscriber, type MediaSubscriberInit } from './subscriber.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
 /** Congestion feedback is sent on every tick. Report and interval lengths are counted in ticks. */
-const CHORE_MS = 100;
-const REPORT_CHORES = 10;
-const INTERVAL_CHORES = 50;
+const TICK_MS = 100;
+const REPORT_TICKS = 10;
+const INTERVAL_TICKS = 50;
 /** A locally dropped packet can affect the measurements for this many ticks, possibly into the next interval. */
-const AFTERMATH_CHORES = 20;
-const ASK_AGAIN_MS = 20;
+const DROP_EFFECT_TICKS = 20;
+const NACK_POLL_MS = 20;
 /** Receivers report at least every five seconds, randomized by up to 50%. */
-const UNHEARD_MS = 15_000;
+const RTCP_TIMEOUT_MS = 15_000;
 /** Assumed until a round-trip time is measured. */
-const ROUND_TRIP_MS = 100;
+const DEFAULT_ROUND_TRIP_MS = 100;
 
-export interface SessionInit extends PublisherInit, Pick<SubscriberInit, 'peer' | 'publishers' | 'onPair'> {
+export interface MediaSessionInit extends MediaPublisherInit, Pick<MediaSubscriberInit, 'peer' | 'publishers' | 'onPair'> {
   readonly clock: Clock;
 }
 
-export class Session implements Scheduled {
-  readonly subscriber: Subscriber;
-  readonly #init: SessionInit;
-  readonly #publisher: Publisher;
-  readonly #rtcp: RtcpOut;
+export class MediaSession implements ScheduledPeer {
+  readonly subscriber: MediaSubscriber;
+  readonly #init: MediaSessionInit;
+  readonly #publisher: MediaPublisher;
+  readonly #rtcp: RtcpSender;
   readonly #roundTrips = new RtcpSession();
   readonly #id: number;
   #dueMs = NEVER;
-  #askMs = NEVER;
-  #choreMs: number;
-  #chores = 0;
+  #nackDueMs = NEVER;
+  #tickDueMs: number;
+  #ticks = 0;
   /** The socket's drop counts at the points after which drops affect this interval and the next. */
   #drops: number;
   #nextDrops = 0;
   /** Time of the peer's last RTCP, or of the start of sending. NEVER once the silence has been reported. */
-  #heardMs: number;
+  #lastRtcpMs: number;
   #isClosed = false;
 
-  constructor(init: SessionInit, nowMs: number) {
+  constructor(init: MediaSessionInit, nowMs: number) {
     const { link, peer, publishers, series, onPair } = init;
     this.#init = init;
-    this.#heardMs = nowMs;
-    this.#rtcp = new RtcpOut(link, init.out, init.party);
-    this.#publisher = new Publisher(init, nowMs);
-    this.subscriber = new Subscriber({ peer, publishers, series, onPair, rtcp: this.#rtcp, path: this });
+    this.#lastRtcpMs = nowMs;
+    this.#rtcp = new RtcpSender(link, init.out, init.party);
+    this.#publisher = new MediaPublisher(init, nowMs);
+    this.subscriber = new MediaSubscriber({ peer, publishers, series, onPair, rtcp: this.#rtcp, path: this });
     this.#id = init.schedule.join(this);
-    this.#choreMs = onGrid(nowMs + CHORE_MS);
+    this.#tickDueMs = onGrid(nowMs + TICK_MS);
     this.#drops = link.drops();
   }
 
-  setAgreement({ sending, receiving }: Agreement, hasReducedRtcp: boolean, sinceMs: number): void {
+  setNegotiated({ sending, receiving }: NegotiatedMedia, hasReducedRtcp: boolean, sinceMs: number): void {
     this.#rtcp.isReduced = hasReducedRtcp;
     this.#publisher.setSending(sending, this.#init.clock.nowMs());
     this.subscriber.setLines(receiving, sinceMs);
-    this.#dueBy(sinceMs);
+    this.#scheduleBy(sinceMs);
   }
 
   roundTripMs(): number {
-    return this.#measuredMs() ?? ROUND_TRIP_MS;
+    return this.#measuredMs() ?? DEFAULT_ROUND_TRIP_MS;
   }
 
   /** A receive-only session gets no reports, and uses the round-trip time from ICE. */
@@ -79,61 +79,61 @@ export class Session implements Scheduled {
     return this.#init.link.drops() !== this.#drops;
   }
 
-  takeRtp(bytes: Uint8Array, start: number, end: number, atMs: number): void {
-    if (!this.subscriber.take(bytes, start, end, atMs) || this.#askMs !== NEVER) return;
-    this.#askMs = onGrid(atMs + ASK_AFTER_MS);
-    this.#dueBy(this.#askMs);
+  onRtp(bytes: Uint8Array, start: number, end: number, atMs: number): void {
+    if (!this.subscriber.onPacket(bytes, start, end, atMs) || this.#nackDueMs !== NEVER) return;
+    this.#nackDueMs = onGrid(atMs + NACK_DELAY_MS);
+    this.#scheduleBy(this.#nackDueMs);
   }
 
-  takeRtcp(bytes: Uint8Array, atMs: number): void {
+  onRtcp(bytes: Uint8Array, atMs: number): void {
     const parsed = parseRtcp(bytes, 'reduced');
     if (!parsed.ok) return this.#init.series.reject('rtcp');
-    this.#heardMs = atMs;
+    this.#lastRtcpMs = atMs;
     this.#publisher.setNow(this.#init.clock.nowMs());
     for (const part of parsed.packets) {
-      if (part.type === 'sr') this.subscriber.takeSenderReport(part, atMs);
-      if (part.type === 'sr' || part.type === 'rr') for (const block of part.reports) this.#takeReport(block, atMs);
-      else if (part.type === 'bye') for (const ssrc of part.ssrcs) this.subscriber.takeBye(ssrc, atMs);
+      if (part.type === 'sr') this.subscriber.onSenderReport(part, atMs);
+      if (part.type === 'sr' || part.type === 'rr') for (const block of part.reports) this.#onReportBlock(block, atMs);
+      else if (part.type === 'bye') for (const ssrc of part.ssrcs) this.subscriber.onBye(ssrc, atMs);
       else if (part.type === 'unknown') readFeedback(part, this.#publisher);
     }
   }
 
-  #takeReport(block: ReportBlock, atMs: number): void {
-    if (this.#publisher.takeReport(block, atMs)) this.#roundTrips.takeReport(block, atMs);
+  #onReportBlock(block: ReportBlock, atMs: number): void {
+    if (this.#publisher.onReportBlock(block, atMs)) this.#roundTrips.onReportBlock(block, atMs);
   }
 
-  turn(nowMs: number): void {
+  runDue(nowMs: number): void {
     this.#dueMs = NEVER;
-    const sendMs = this.#publisher.turn(nowMs);
-    if (this.#askMs <= nowMs) this.#askMs = this.subscriber.ask(nowMs) ? onGrid(nowMs + ASK_AGAIN_MS) : NEVER;
-    if (this.#choreMs <= nowMs) this.#doChores(nowMs);
-    this.#dueBy(Math.min(sendMs, this.#askMs, this.#choreMs));
+    const sendMs = this.#publisher.sendDue(nowMs);
+    if (this.#nackDueMs <= nowMs) this.#nackDueMs = this.subscriber.requestRepairs(nowMs) ? onGrid(nowMs + NACK_POLL_MS) : NEVER;
+    if (this.#tickDueMs <= nowMs) this.#tick(nowMs);
+    this.#scheduleBy(Math.min(sendMs, this.#nackDueMs, this.#tickDueMs));
   }
 
-  #dueBy(dueMs: number): void {
+  #scheduleBy(dueMs: number): void {
     if (this.#isClosed || dueMs >= this.#dueMs) return;
     this.#dueMs = dueMs;
     this.#init.schedule.setDue(this.#id, dueMs);
   }
 
-  #doChores(nowMs: number): void {
-    const missed = Math.floor((nowMs - this.#choreMs) / CHORE_MS);
-    this.#choreMs += (missed + 1) * CHORE_MS;
+  #tick(nowMs: number): void {
+    const missed = Math.floor((nowMs - this.#tickDueMs) / TICK_MS);
+    this.#tickDueMs += (missed + 1) * TICK_MS;
     // After a local stall, packets that arrived meanwhile are unread, not missing.
-    if (missed >= REPORT_CHORES / 2) return;
-    this.#chores++;
-    this.subscriber.tellCongestion(nowMs);
-    if ((this.#chores + AFTERMATH_CHORES) % INTERVAL_CHORES === 0) this.#nextDrops = this.#init.link.drops();
-    if (this.#chores % INTERVAL_CHORES === 0) this.#endInterval(nowMs, false);
-    if (this.#chores % REPORT_CHORES !== REPORT_CHORES / 2) return;
+    if (missed >= REPORT_TICKS / 2) return;
+    this.#ticks++;
+    this.subscriber.sendCongestionFeedback(nowMs);
+    if ((this.#ticks + DROP_EFFECT_TICKS) % INTERVAL_TICKS === 0) this.#nextDrops = this.#init.link.drops();
+    if (this.#ticks % INTERVAL_TICKS === 0) this.#endInterval(nowMs, false);
+    if (this.#ticks % REPORT_TICKS !== REPORT_TICKS / 2) return;
     // As in browsers: every second for video, and every five seconds for audio.
-    const kinds = this.#chores % INTERVAL_CHORES < REPORT_CHORES ? MEDIA_KINDS : (['video'] as const);
+    const kinds = this.#ticks % INTERVAL_TICKS < REPORT_TICKS ? RTC_MEDIA_KINDS : (['video'] as const);
     for (const kind of kinds) this.#rtcp.report(this.#publisher.reports(kind, nowMs), this.subscriber.blocks(kind, nowMs), false);
-    this.subscriber.watch(nowMs, false);
-    if (!this.#publisher.isSending) this.#heardMs = nowMs;
-    if (nowMs - this.#heardMs < UNHEARD_MS) return;
-    this.#heardMs = NEVER;
-    this.#init.peer.onTrouble('no-feedback', `no RTCP for ${UNHEARD_MS / 1000} s: the published media may not be arriving`);
+    this.subscriber.checkMedia(nowMs, false);
+    if (!this.#publisher.isSending) this.#lastRtcpMs = nowMs;
+    if (nowMs - this.#lastRtcpMs < RTCP_TIMEOUT_MS) return;
+    this.#lastRtcpMs = NEVER;
+    this.#init.peer.onProblem('no-feedback', `no RTCP for ${RTCP_TIMEOUT_MS / 1000} s: the published media may not be arriving`);
   }
 
   #endInterval(nowMs: number, isEnd: boolean): void {
@@ -148,8 +148,8 @@ export class Session implements Scheduled {
   close(nowMs: number): void {
     this.#isClosed = true;
     this.#init.schedule.leave(this.#id);
-    for (const kind of MEDIA_KINDS) this.#rtcp.report(this.#publisher.reports(kind, nowMs), [], true);
-    this.subscriber.watch(nowMs, true);
+    for (const kind of RTC_MEDIA_KINDS) this.#rtcp.report(this.#publisher.reports(kind, nowMs), [], true);
+    this.subscriber.checkMedia(nowMs, true);
     this.#endInterval(nowMs, true);
   }
 }

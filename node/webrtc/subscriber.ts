@@ -6,59 +6,59 @@ import type { ReportBlock, SenderReport } from '../wire/rtcp.ts';
 import { rtpPayloadEnd, rtpPayloadStart } from '../wire/rtp.ts';
 import { extensionText } from '../wire/rtp-extensions.ts';
 import { CongestionFeedback } from './congestion-feedback.ts';
-import type { Receiving } from './negotiation.ts';
-import type { RtcpOut } from './rtcp-out.ts';
+import type { ReceiveParameters } from './negotiation.ts';
+import type { RtcpSender } from './rtcp-out.ts';
 import type { PeerSeries } from './series.ts';
-import { type Path, Track } from './track.ts';
-import type { MediaKind, PairQuality, PeerInit } from './types.ts';
+import { RemoteTrack, type TrackNetworkState } from './track.ts';
+import type { PairQuality, PeerInit, RtcMediaKind } from './types.ts';
 
 /** A track keeps its SSRC unless it has been silent for this long, which exceeds the pauses of DTX. */
-const TAKEN_MS = 500;
+const SSRC_HOLD_MS = 500;
 /**
  * Silence on all tracks for this long means that the server has stopped. A single track may pause, because servers
  * pause off-screen participants.
  */
 const STOPPED_MS = 5_000;
 /** A participant that leaves before the timeout still reports missing media if it has waited this long. */
-const IN_VAIN_MS = 3_000;
+const EARLY_LEAVE_WAIT_MS = 3_000;
 const SSRCS_MAX = 1_024;
 /** Packets that arrive this soon after their SSRC ended do not start a new stream (RFC 3550, 6.2.1). */
 const STRAGGLE_MS = 1_000;
 /** The SSRC and payload type of mediasoup's bandwidth probes. */
 const PROBE = { ssrc: 1_234, type: 127 };
 
-export interface SubscriberInit {
-  readonly peer: Pick<PeerInit, 'name' | 'timeoutMs' | 'onMedia' | 'onScore' | 'onTrouble'>;
+export interface MediaSubscriberInit {
+  readonly peer: Pick<PeerInit, 'name' | 'timeoutMs' | 'onMedia' | 'onScore' | 'onProblem'>;
   /** Publisher names by MID, as passed to `Peer.setPublisher`. */
   readonly publishers: ReadonlyMap<string, string | null>;
-  readonly rtcp: RtcpOut;
+  readonly rtcp: RtcpSender;
   readonly series: PeerSeries;
-  readonly path: Path;
+  readonly path: TrackNetworkState;
   readonly onPair: ((quality: PairQuality) => void) | undefined;
 }
 
-export class Subscriber {
-  readonly #init: SubscriberInit;
+export class MediaSubscriber {
+  readonly #init: MediaSubscriberInit;
   readonly #congestion: CongestionFeedback;
-  #tracks: Track[] = [];
-  readonly #bySsrc = new Map<number, Track>();
+  #tracks: RemoteTrack[] = [];
+  readonly #bySsrc = new Map<number, RemoteTrack>();
   /** End times, by SSRC. */
   readonly #endedMs = new Map<number, number>();
   #hasMedia = false;
   #hasStopped = false;
 
-  constructor(init: SubscriberInit) {
+  constructor(init: MediaSubscriberInit) {
     this.#init = init;
     this.#congestion = new CongestionFeedback(init.rtcp);
   }
 
-  setLines(lines: readonly Receiving[], nowMs: number): void {
+  setLines(lines: readonly ReceiveParameters[], nowMs: number): void {
     const before = new Set(this.#tracks);
     this.#tracks = lines.map((line) => {
       const kept = this.#tracks.find(
         ({ line: { mid, kind, source } }) => mid === line.mid && kind === line.kind && source?.ssrc === line.source?.ssrc,
       );
-      if (kept === undefined || !before.delete(kept)) return new Track(line, this.#init.series, this.#init.path, nowMs);
+      if (kept === undefined || !before.delete(kept)) return new RemoteTrack(line, this.#init.series, this.#init.path, nowMs);
       kept.line = line;
       return kept;
     });
@@ -75,14 +75,14 @@ export class Subscriber {
     this.#tracks = this.#tracks.map((track) => {
       if (track.line.mid !== mid) return track;
       this.#retire(track);
-      const next = new Track(track.line, this.#init.series, this.#init.path, nowMs);
-      next.isUnjudged = isExpected;
+      const next = new RemoteTrack(track.line, this.#init.series, this.#init.path, nowMs);
+      next.isStartUnchecked = isExpected;
       return next;
     });
   }
 
   /** The track's last interval ends at its last packet, not when its end was signaled. */
-  #retire(track: Track): void {
+  #retire(track: RemoteTrack): void {
     this.#endInterval(track, track.lastMs, true);
     for (const [ssrc, each] of this.#bySsrc) if (each === track) this.#bySsrc.delete(ssrc);
   }
@@ -94,7 +94,7 @@ export class Subscriber {
   }
 
   /** Returns true if `requestRepairs` has work to do. */
-  take(bytes: Uint8Array, start: number, end: number, atMs: number): boolean {
+  onPacket(bytes: Uint8Array, start: number, end: number, atMs: number): boolean {
     const { series, peer } = this.#init;
     const from = rtpPayloadStart(bytes, start, end);
     const to = from < 0 ? from : rtpPayloadEnd(bytes, start, from, end);
@@ -102,20 +102,20 @@ export class Subscriber {
       series.reject('malformed');
       return false;
     }
-    this.#congestion.take(bytes, start, from, end, atMs);
+    this.#congestion.onPacket(bytes, start, from, end, atMs);
     const track = this.#bySsrc.get(read32(bytes, start + 8)) ?? (from < to ? this.#learn(bytes, start, from, atMs) : undefined);
     if (track === undefined) return false;
-    const { expected } = track.gaps;
-    track.take(bytes, start, from, to, atMs);
-    if (track.gaps.expected > expected + 1) this.#congestion.missed(track.gaps.expected - expected - 1);
+    const { expected } = track.nackTracker;
+    track.onPacket(bytes, start, from, to, atMs);
+    if (track.nackTracker.expected > expected + 1) this.#congestion.missed(track.nackTracker.expected - expected - 1);
     if (!this.#hasMedia && track.ssrc !== null) {
       this.#hasMedia = true;
       peer.onMedia?.();
     }
-    return track.isWanting;
+    return track.needsRepair;
   }
 
-  #learn(bytes: Uint8Array, start: number, payloadAt: number, atMs: number): Track | undefined {
+  #learn(bytes: Uint8Array, start: number, payloadAt: number, atMs: number): RemoteTrack | undefined {
     const ssrc = read32(bytes, start + 8);
     const type = (bytes[start + 1] as number) & 0x7f;
     if (ssrc === PROBE.ssrc && type === PROBE.type) return undefined;
@@ -130,7 +130,7 @@ export class Subscriber {
     if (
       track === undefined ||
       this.#init.publishers.get(track.line.mid) === null ||
-      (!isRepair && ssrc !== track.ssrc && ssrc >>> 0 !== track.line.source?.ssrc && atMs - track.lastMs < TAKEN_MS)
+      (!isRepair && ssrc !== track.ssrc && ssrc >>> 0 !== track.line.source?.ssrc && atMs - track.lastMs < SSRC_HOLD_MS)
     ) {
       this.#init.series.reject('no-stream');
       return undefined;
@@ -141,58 +141,58 @@ export class Subscriber {
     return track;
   }
 
-  takeSenderReport(report: SenderReport, atMs: number): void {
-    this.#trackOf(report.ssrc)?.rtcp.takeSenderReport(report, atMs);
+  onSenderReport(report: SenderReport, atMs: number): void {
+    this.#trackOf(report.ssrc)?.rtcp.onSenderReport(report, atMs);
   }
 
-  takeBye(ssrc: number, atMs: number): void {
+  onBye(ssrc: number, atMs: number): void {
     const track = this.#trackOf(ssrc);
     if (track === undefined) return;
     this.#noteEnd(ssrc | 0, atMs);
     this.vacate(track.line.mid, atMs, false);
   }
 
-  #trackOf(ssrc: number): Track | undefined {
+  #trackOf(ssrc: number): RemoteTrack | undefined {
     const track = this.#bySsrc.get(ssrc | 0);
     return track?.ssrc === (ssrc | 0) ? track : undefined;
   }
 
   /** Sends NACKs and keyframe requests. Returns true if anything is still missing. */
-  ask(nowMs: number): boolean {
-    const wanting = this.#tracks.filter(({ isWanting }) => isWanting);
-    for (const track of wanting) track.ask(this.#init.rtcp, nowMs);
-    return wanting.some(({ isWanting }) => isWanting);
+  requestRepairs(nowMs: number): boolean {
+    const needingRepair = this.#tracks.filter(({ needsRepair }) => needsRepair);
+    for (const track of needingRepair) track.requestRepairs(this.#init.rtcp, nowMs);
+    return needingRepair.some(({ needsRepair }) => needsRepair);
   }
 
-  tellCongestion(nowMs: number): void {
-    this.#congestion.tell(nowMs, this.#videoSsrcs);
+  sendCongestionFeedback(nowMs: number): void {
+    this.#congestion.sendFeedback(nowMs, this.#videoSsrcs);
   }
 
-  readonly #videoSsrcs = (): number[] => this.#tracks.flatMap(({ screen, ssrc }) => (screen === null || ssrc === null ? [] : [ssrc]));
+  readonly #videoSsrcs = (): number[] => this.#tracks.flatMap(({ playback, ssrc }) => (playback === null || ssrc === null ? [] : [ssrc]));
 
-  blocks(kind: MediaKind, nowMs: number): ReportBlock[] {
+  blocks(kind: RtcMediaKind, nowMs: number): ReportBlock[] {
     return this.#tracks.flatMap((track) => (track.line.kind === kind ? (track.block(nowMs) ?? []) : []));
   }
 
   /** Reports tracks that did not start in time, and that all media has stopped, once each. */
-  watch(nowMs: number, isEnd: boolean): void {
+  checkMedia(nowMs: number, isEnd: boolean): void {
     const { peer, publishers } = this.#init;
     for (const track of this.#tracks) {
       const waitedMs = nowMs - track.sinceMs;
-      if (!track.isUnjudged || waitedMs < (isEnd ? Math.min(IN_VAIN_MS, peer.timeoutMs) : peer.timeoutMs)) continue;
-      track.isUnjudged = false;
+      if (!track.isStartUnchecked || waitedMs < (isEnd ? Math.min(EARLY_LEAVE_WAIT_MS, peer.timeoutMs) : peer.timeoutMs)) continue;
+      track.isStartUnchecked = false;
       const { kind, mid, source } = track.line;
       const what = `${kind} from ${this.#publisherOf(track)} within ${Math.round(waitedMs / 1000)} s`;
       // An m-line with no named publisher may be an unused slot.
       const isPromised = publishers.has(mid) ? publishers.get(mid) !== null : source !== null || !this.#hasMedia;
-      if (track.ssrc === null && isPromised) peer.onTrouble('no-media', `connected, but no ${what}`);
-      if (track.ssrc !== null && track.screen?.hasPicture === false)
-        peer.onTrouble('no-key-frame', `packets arrived, but no complete keyframe in the ${what}`);
+      if (track.ssrc === null && isPromised) peer.onProblem('no-media', `connected, but no ${what}`);
+      if (track.ssrc !== null && track.playback?.hasShownFrame === false)
+        peer.onProblem('no-key-frame', `packets arrived, but no complete keyframe in the ${what}`);
     }
     const hadStopped = this.#hasStopped;
     this.#hasStopped = this.#isStopped(nowMs);
     if (this.#hasStopped && !hadStopped)
-      peer.onTrouble('media-stopped', `no media for ${STOPPED_MS / 1000} s, although no stream was signaled as ended`);
+      peer.onProblem('media-stopped', `no media for ${STOPPED_MS / 1000} s, although no stream was signaled as ended`);
   }
 
   #isStopped(nowMs: number): boolean {
@@ -205,7 +205,7 @@ export class Subscriber {
     for (const track of this.#tracks) this.#endInterval(track, nowMs, isEnd, isOutage);
   }
 
-  #endInterval(track: Track, nowMs: number, isEnd: boolean, isOutage = false): void {
+  #endInterval(track: RemoteTrack, nowMs: number, isEnd: boolean, isOutage = false): void {
     const { series, peer, onPair } = this.#init;
     const { kind } = track.line;
     const score = track.endInterval(nowMs, isEnd, isOutage);
@@ -215,7 +215,7 @@ export class Subscriber {
     onPair?.({ publisher: this.#publisherOf(track), subscriber: peer.name, kind, score });
   }
 
-  #publisherOf({ line }: Track): string {
+  #publisherOf({ line }: RemoteTrack): string {
     return this.#init.publishers.get(line.mid) ?? line.stream ?? `m-line ${line.mid}`;
   }
 }

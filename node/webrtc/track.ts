@@ -4,48 +4,48 @@
 import { mosOf, outageMos } from '../media/emodel.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
 import { read16, read32 } from '../wire/big-endian.ts';
-import { PICTURE_FORMATS } from '../wire/pictures/formats.ts';
-import type { PictureFormat, VideoCodec } from '../wire/pictures/types.ts';
+import { VIDEO_PAYLOAD_FORMATS } from '../wire/pictures/formats.ts';
+import type { RtcVideoCodec, VideoPayloadFormat } from '../wire/pictures/types.ts';
 import type { ReportBlock } from '../wire/rtcp.ts';
 import { writeFir, writeNacks, writePli } from '../wire/rtcp-feedback.ts';
 import type { RtcCodec } from '../wire/sdp-webrtc.ts';
-import { Gaps, NOT_NEW } from './gaps.ts';
-import type { Receiving } from './negotiation.ts';
-import type { RtcpOut } from './rtcp-out.ts';
-import { NO_KEY, NO_PAYLOAD, Screen, type ScreenListener } from './screen.ts';
-import { addShare, type KindSeries, type PeerSeries } from './series.ts';
+import { NackTracker, NOT_NEW } from './gaps.ts';
+import type { ReceiveParameters } from './negotiation.ts';
+import type { RtcpSender } from './rtcp-out.ts';
+import { NO_PAYLOAD, NOT_KEY_FRAME, VideoPlayback, type VideoPlaybackListener } from './screen.ts';
+import { addRatio, type PeerKindSeries, type PeerSeries } from './series.ts';
 import { videoScore } from './video-score.ts';
 
 /** How long to wait for a missing packet, with and without retransmission. */
 const REPAIR_MS = 1_000;
-const DISORDER_MS = 200;
-const KEY_AGAIN_MS = 500;
+const REORDER_MS = 200;
+const KEY_REQUEST_INTERVAL_MS = 500;
 /** Shorter intervals give no meaningful rates. */
 const SPAN_MS_MIN = 1_000;
 
-export interface Path {
+export interface TrackNetworkState {
   roundTripMs(): number;
   /** Whether the local socket dropped packets, in which case loss and its effects are not the target's fault. */
   hasDropped(): boolean;
 }
 
-export class Track implements ScreenListener {
-  line: Receiving;
+export class RemoteTrack implements VideoPlaybackListener {
+  line: ReceiveParameters;
   /** The time from which media could arrive. */
   readonly sinceMs: number;
-  readonly gaps = new Gaps();
-  readonly screen: Screen | null;
+  readonly nackTracker = new NackTracker();
+  readonly playback: VideoPlayback | null;
   rtcp = new RtcpSession();
   /** Signed, as `read32` returns it. Null before the first packet. */
   ssrc: number | null = null;
   lastMs = Number.NEGATIVE_INFINITY;
   /** The check that the track started in time is still pending. */
-  isUnjudged = true;
+  isStartUnchecked = true;
   readonly #series: PeerSeries;
-  readonly #path: Path;
-  readonly #ofKind: KindSeries;
+  readonly #path: TrackNetworkState;
+  readonly #kindSeries: PeerKindSeries;
   #codec: RtcCodec;
-  #format: PictureFormat | undefined;
+  #format: VideoPayloadFormat | undefined;
   #lastTimestamp = 0;
   /** Arrival time of the first packet with that timestamp. */
   #timestampMs = Number.NaN;
@@ -58,18 +58,18 @@ export class Track implements ScreenListener {
   #overdue = 0;
   #bytes = 0;
   #spanStartMs = 0;
-  #keyAskedMs = Number.NEGATIVE_INFINITY;
-  #keysAsked = 0;
+  #keyRequestedMs = Number.NEGATIVE_INFINITY;
+  #firSequence = 0;
 
-  constructor(line: Receiving, series: PeerSeries, path: Path, sinceMs: number) {
+  constructor(line: ReceiveParameters, series: PeerSeries, path: TrackNetworkState, sinceMs: number) {
     this.#path = path;
     this.line = line;
     this.sinceMs = sinceMs;
     this.#series = series;
-    this.#ofKind = series[line.kind];
+    this.#kindSeries = series[line.kind];
     this.#codec = line.codecs[0] as RtcCodec;
     this.#format = formatOf(this.#codec);
-    this.screen = line.kind === 'video' ? new Screen(this) : null;
+    this.playback = line.kind === 'video' ? new VideoPlayback(this) : null;
   }
 
   codecOf(type: number): RtcCodec | undefined {
@@ -78,12 +78,12 @@ export class Track implements ScreenListener {
   }
 
   /** The packet starts at `start`, and its payload without padding is bytes[from, to). */
-  take(bytes: Uint8Array, start: number, from: number, to: number, atMs: number): void {
+  onPacket(bytes: Uint8Array, start: number, from: number, to: number, atMs: number): void {
     const markerAndType = bytes[start + 1] as number;
     const codec = this.codecOf(markerAndType & 0x7f);
     const isRepair = codec?.repairType === (markerAndType & 0x7f);
     const ssrc = read32(bytes, start + 8);
-    const { counts } = this.#ofKind;
+    const { counts } = this.#kindSeries;
     counts.packets_received++;
     counts.bytes_received += to - start;
     if (codec === undefined) this.#series.reject('payload-type');
@@ -95,30 +95,30 @@ export class Track implements ScreenListener {
       this.#codec = codec;
       this.#format = formatOf(codec);
     }
-    const sequence = this.gaps.take(read16(bytes, isRepair ? from : start + 2), isRepair, atMs);
+    const sequence = this.nackTracker.receive(read16(bytes, isRepair ? from : start + 2), isRepair, atMs);
     if (sequence === NOT_NEW) return;
     const timestamp = read32(bytes, start + 4);
     const payloadAt = isRepair ? from + 2 : from;
     const isMedia = codec !== undefined && payloadAt < to;
     this.#bytes += to - payloadAt;
     if (isMedia) this.lastMs = atMs;
-    if (isMedia && !isRepair && sequence === this.gaps.highest) this.#time(timestamp, atMs);
-    this.screen?.take(
+    if (isMedia && !isRepair && sequence === this.nackTracker.highest) this.#updateJitter(timestamp, atMs);
+    this.playback?.onPacket(
       sequence,
       timestamp,
       markerAndType >= 0x80,
-      isMedia ? (this.#format?.keyHeight(bytes, payloadAt, to) ?? NO_KEY) : NO_PAYLOAD,
+      isMedia ? (this.#format?.keyHeight(bytes, payloadAt, to) ?? NOT_KEY_FRAME) : NO_PAYLOAD,
       atMs,
     );
   }
 
   #begin(ssrc: number, atMs: number): void {
     if (this.ssrc === null) {
-      this.#ofKind.firstPacketMs.record(Math.max(0, atMs - this.sinceMs));
+      this.#kindSeries.firstPacketMs.record(Math.max(0, atMs - this.sinceMs));
       this.#spanStartMs = atMs;
     } else {
-      this.gaps.restart();
-      this.screen?.restart();
+      this.nackTracker.restart();
+      this.playback?.restart();
       this.rtcp = new RtcpSession();
       this.#timestampMs = Number.NaN;
     }
@@ -126,7 +126,7 @@ export class Track implements ScreenListener {
   }
 
   /** Updates the jitter between frames (RFC 3550, A.8). As in browsers, a jump of five seconds is a discontinuity, not jitter. */
-  #time(timestamp: number, atMs: number): void {
+  #updateJitter(timestamp: number, atMs: number): void {
     if (timestamp === this.#lastTimestamp) return;
     const stepMs = (((timestamp - this.#lastTimestamp) | 0) * 1000) / this.#codec.clockRateHz;
     const offMs = atMs - this.#timestampMs - stepMs;
@@ -135,7 +135,7 @@ export class Track implements ScreenListener {
       // Delayed packets arrive in a burst. A persistent lag is a longer route or a new source, and decays.
       const isBunched = offMs < -stepMs / 2;
       this.#behindMs = Math.max(0, this.#behindMs * (isBunched ? 1 : 0.9) + offMs);
-      if (isBunched && this.#behindMs > DISORDER_MS) this.#overdue++;
+      if (isBunched && this.#behindMs > REORDER_MS) this.#overdue++;
     }
     this.#jitterSumMs += this.#jitterMs;
     this.#timed++;
@@ -144,33 +144,33 @@ export class Track implements ScreenListener {
   }
 
   /** Whether there is something to request or to give up on. A sender that has stopped gets no keyframe requests. */
-  get isWanting(): boolean {
-    return this.gaps.isWaiting || (this.screen?.needsKey === true && this.lastMs > this.#keyAskedMs);
+  get needsRepair(): boolean {
+    return this.nackTracker.isWaiting || (this.playback?.needsKeyFrame === true && this.lastMs > this.#keyRequestedMs);
   }
 
-  ask(rtcp: RtcpOut, nowMs: number): void {
+  requestRepairs(rtcp: RtcpSender, nowMs: number): void {
     const roundTripMs = this.#path.roundTripMs();
     const { feedback } = this.#codec;
-    const canAsk = this.screen !== null && feedback.includes('nack');
+    const canNack = this.playback !== null && feedback.includes('nack');
     const between = { from: rtcp.ssrc, about: this.ssrc ?? 0 };
     const begin = (): number => rtcp.begin(() => this.block(nowMs));
-    this.gaps.giveUp(nowMs - (canAsk ? REPAIR_MS : DISORDER_MS));
-    this.screen?.goOn(nowMs);
-    const sequences = canAsk ? this.gaps.ask(nowMs, 1.5 * roundTripMs + 20) : [];
+    this.nackTracker.giveUp(nowMs - (canNack ? REPAIR_MS : REORDER_MS));
+    this.playback?.drain(nowMs);
+    const sequences = canNack ? this.nackTracker.dueNacks(nowMs, 1.5 * roundTripMs + 20) : [];
     if (sequences.length > 0) {
       this.#series.nacks.us.add(sequences.length);
       rtcp.send(writeNacks(rtcp.out, begin(), between, sequences));
     }
-    if (this.screen?.needsKey !== true || nowMs - this.#keyAskedMs < KEY_AGAIN_MS + roundTripMs) return;
-    this.#keyAskedMs = nowMs;
+    if (this.playback?.needsKeyFrame !== true || nowMs - this.#keyRequestedMs < KEY_REQUEST_INTERVAL_MS + roundTripMs) return;
+    this.#keyRequestedMs = nowMs;
     this.#series.keyRequests.us.add(1);
     const isFir = feedback.includes('ccm fir') && !feedback.includes('nack pli');
-    rtcp.send(isFir ? writeFir(rtcp.out, begin(), between, this.#keysAsked++) : writePli(rtcp.out, begin(), between));
+    rtcp.send(isFir ? writeFir(rtcp.out, begin(), between, this.#firSequence++) : writePli(rtcp.out, begin(), between));
   }
 
   block(nowMs: number): ReportBlock | null {
     if (this.ssrc === null) return null;
-    const { expected, received, highest } = this.gaps;
+    const { expected, received, highest } = this.nackTracker;
     const jitterTicks = (this.#jitterMs * this.#codec.clockRateHz) / 1000;
     return this.rtcp.block({ ssrc: this.ssrc, expected, received, highestSequence: highest, jitterTicks }, nowMs);
   }
@@ -179,37 +179,37 @@ export class Track implements ScreenListener {
   endInterval(nowMs: number, isEnd: boolean, isOutage: boolean): number | null {
     const spanMs = nowMs - this.#spanStartMs;
     if (this.ssrc === null || (spanMs < SPAN_MS_MIN && !isEnd)) return null;
-    const series = this.#ofKind;
-    const { direct, repaired, gone } = this.gaps.takeFates();
-    const all = direct + repaired + gone;
-    const seen = this.screen?.takeSeen(nowMs, isEnd) ?? null;
+    const series = this.#kindSeries;
+    const { direct, repaired, unrecovered } = this.nackTracker.takeOutcomes();
+    const all = direct + repaired + unrecovered;
+    const stats = this.playback?.takeStats(nowMs, isEnd) ?? null;
     const rateBps = (this.#bytes * 8_000) / spanMs;
     const jitterMs = this.#timed === 0 ? this.#jitterMs : this.#jitterSumMs / this.#timed;
-    const unheard = gone + this.#overdue;
+    const unplayed = unrecovered + this.#overdue;
     this.#jitterSumMs = 0;
     this.#timed = 0;
     this.#overdue = 0;
     this.#bytes = 0;
     this.#spanStartMs = nowMs;
     if (this.#path.hasDropped()) return null;
-    addShare(series.lost, repaired + gone, all);
-    addShare(series.unrepaired, gone, all);
-    if (seen !== null) addShare(this.#series.frozen, Math.round(seen.frozenMs), Math.round(seen.spanMs));
+    addRatio(series.lost, repaired + unrecovered, all);
+    addRatio(series.unrepaired, unrecovered, all);
+    if (stats !== null) addRatio(this.#series.frozen, Math.round(stats.frozenMs), Math.round(stats.spanMs));
     if (spanMs < SPAN_MS_MIN) return null;
     series.rateBps.record(rateBps);
     if (all > 0) series.jitterMs.record(jitterMs);
-    if (this.screen === null && isOutage) return outageMos(this.#codec.name);
-    if (this.screen === null)
+    if (this.playback === null && isOutage) return outageMos(this.#codec.name);
+    if (this.playback === null)
       return all === 0
         ? null
-        : mosOf({ codec: this.#codec.name, lossShare: unheard / all, oneWayDelayMs: this.#path.roundTripMs() / 2, jitterMs });
-    if (seen === null) return this.isUnjudged ? null : 1;
-    if (seen.spanMs < SPAN_MS_MIN / 2) return null;
-    const { height } = this.screen;
-    const framesPerSecond = (seen.frames * 1000) / seen.spanMs;
+        : mosOf({ codec: this.#codec.name, lossRatio: unplayed / all, oneWayDelayMs: this.#path.roundTripMs() / 2, jitterMs });
+    if (stats === null) return this.isStartUnchecked ? null : 1;
+    if (stats.spanMs < SPAN_MS_MIN / 2) return null;
+    const { height } = this.playback;
+    const framesPerSecond = (stats.frames * 1000) / stats.spanMs;
     this.#series.frameRate.record(framesPerSecond);
     if (height > 0) this.#series.frameHeight.record(height);
-    return videoScore({ height: seen.meanHeight, framesPerSecond, frozenShare: seen.frozenMs / seen.spanMs });
+    return videoScore({ height: stats.meanHeight, framesPerSecond, frozenRatio: stats.frozenMs / stats.spanMs });
   }
 
   firstFrame(atMs: number): void {
@@ -221,8 +221,8 @@ export class Track implements ScreenListener {
   }
 
   isAwaited(sequence: number): boolean {
-    return this.gaps.isAwaited(sequence);
+    return this.nackTracker.isAwaited(sequence);
   }
 }
 
-const formatOf = ({ name }: RtcCodec): PictureFormat | undefined => PICTURE_FORMATS[name.toUpperCase() as VideoCodec];
+const formatOf = ({ name }: RtcCodec): VideoPayloadFormat | undefined => VIDEO_PAYLOAD_FORMATS[name.toUpperCase() as RtcVideoCodec];

@@ -2,10 +2,10 @@
 // automatically sends its profile's media as soon as it can, and measures all media that it receives.
 
 import type { Rng } from '../base/rng.ts';
-import type { PictureHeight, VideoCodec } from '../wire/pictures/types.ts';
-import type { Channel, LinkFailure, LinkInit } from './link/types.ts';
+import type { FrameHeight, RtcVideoCodec } from '../wire/pictures/types.ts';
+import type { DataChannel, LinkFailure, LinkInit } from './link/types.ts';
 
-export type MediaKind = 'audio' | 'video';
+export type RtcMediaKind = 'audio' | 'video';
 
 /** Opus, with one packet every 20 ms. */
 export interface AudioProfile {
@@ -16,14 +16,14 @@ export interface AudioProfile {
 }
 
 export interface VideoLayer {
-  readonly height: PictureHeight;
+  readonly height: FrameHeight;
   /** Payload bitrate, if the link allows it. */
   readonly rateBps: number;
 }
 
 export interface VideoProfile {
   /** In order of preference. The first match in the peer's description is sent. */
-  readonly codecs: readonly VideoCodec[];
+  readonly codecs: readonly RtcVideoCodec[];
   /** Smallest first. Several layers are sent as simulcast, with the RIDs q, h and f. */
   readonly layers: readonly VideoLayer[];
   readonly framesPerSecond: number;
@@ -34,20 +34,21 @@ export interface VideoProfile {
   readonly isAdaptive: boolean;
 }
 
-export interface Profile {
+export interface PublishProfile {
   readonly audio: AudioProfile | null;
   readonly video: VideoProfile | null;
 }
 
-export interface PeerInit extends Pick<LinkInit, 'toward' | 'iceServers' | 'isRelayOnly' | 'ports' | 'channels' | 'timeoutMs' | 'mile'> {
+export interface PeerInit
+  extends Pick<LinkInit, 'toward' | 'iceServers' | 'isRelayOnly' | 'ports' | 'channels' | 'timeoutMs' | 'impairedLink'> {
   /** The participant's name, used as its CNAME and stream ID and in the worst pairs. */
   readonly name: string;
   readonly rng: Rng;
   /** The join phases are measured from this time. */
   readonly dueMs: number;
-  readonly sends: Profile;
+  readonly sends: PublishProfile;
   /** The streams that a local offer requests. The first of each kind shares its m-line with the sent track. An answer accepts all. */
-  readonly receives: Readonly<Record<MediaKind, number>>;
+  readonly receives: Readonly<Record<RtcMediaKind, number>>;
   /**
    * Enables trickle ICE: descriptions do not wait for candidates, which are passed here afterwards for the first
    * m-line. Null marks the end.
@@ -58,10 +59,10 @@ export interface PeerInit extends Pick<LinkInit, 'toward' | 'iceServers' | 'isRe
   /** Called once, when the first media packet arrives. */
   readonly onMedia?: () => void;
   /** Called with each stream's MOS or video score for each interval. */
-  readonly onScore?: (kind: MediaKind, score: number) => void;
-  readonly onChannel?: (channel: Channel) => void;
+  readonly onScore?: (kind: RtcMediaKind, score: number) => void;
+  readonly onChannel?: (channel: DataChannel) => void;
   /** Reports a non-fatal problem: `no-media`, `no-key-frame`, `media-stopped`, `no-feedback` or `sdp-refused`. */
-  readonly onTrouble: (cause: string, detail: string) => void;
+  readonly onProblem: (cause: string, detail: string) => void;
   /** Called once, before or after `onConnected`, when the peer connection has closed itself. */
   readonly onFailed: (failure: LinkFailure) => void;
 }
@@ -70,15 +71,15 @@ export interface PeerInit extends Pick<LinkInit, 'toward' | 'iceServers' | 'isRe
 export interface Peer {
   /** Creates the initial offer or a later one. The sent tracks have the IDs `NAME-audio` and `NAME-video`. */
   offer(options?: { readonly restartsIce: boolean }): Promise<string | null>;
-  takeAnswer(sdp: string): void;
+  applyAnswer(sdp: string): void;
   /** Answers the initial offer or a later one, which may add and remove streams. */
   answer(sdp: string): Promise<string | null>;
   /** Applies the answer to an ICE restart that is only an SDP fragment (RFC 8840). */
-  takeCredentials(ufrag: string, password: string): void;
+  applyIceCredentials(ufrag: string, password: string): void;
   /** May be called at any time. Null marks the end of candidates. */
   addCandidate(line: string | null): void;
   /** Sets the publisher of an m-line at any time, overriding the description. Null means that it has none, so no media is expected. */
-  namePublisher(mid: string, publisher: string | null): void;
+  setPublisher(mid: string, publisher: string | null): void;
   /** A participant starts out talking. */
   setTalking(isTalking: boolean): void;
   /** Sets whether the server wants a video layer, where 0 is the smallest. */
@@ -90,14 +91,14 @@ export interface Peer {
 export interface PairQuality {
   readonly publisher: string;
   readonly subscriber: string;
-  readonly kind: MediaKind;
+  readonly kind: RtcMediaKind;
   /** MOS, or the video score. */
   readonly score: number;
 }
 
 /** The peer connections of one group in one worker. */
 export interface Peers {
-  /** See `Links.fallback`. */
+  /** See `WebrtcLinks.fallback`. */
   readonly fallback: string | null;
   open(init: PeerInit): Peer;
   /** Updates the recorder. Called before every metrics delta. */

@@ -16,7 +16,7 @@ export interface WorstPairs {
 
 export function createWorstPairs(group: string): WorstPairs {
   const worst: PairSummary[] = [];
-  let told: readonly PairSummary[] = [];
+  let reported: readonly PairSummary[] = [];
   return {
     add({ publisher, subscriber, kind, score }) {
       if (!Number.isFinite(score)) return;
@@ -29,9 +29,9 @@ export function createWorstPairs(group: string): WorstPairs {
       });
     },
     takeSeries() {
-      const news = worst.filter((pair) => !told.includes(pair));
-      told = [...worst];
-      return news.map(seriesOfPair);
+      const changed = worst.filter((pair) => !reported.includes(pair));
+      reported = [...worst];
+      return changed.map(seriesOfPair);
     },
   };
 }

@@ -4,29 +4,29 @@
 // losses after the last received message show only as silence. Each worker counts its own listeners, and the report
 // sums the counts.
 
-import { SentIds } from './gaps.ts';
+import { MessageIdParser } from './gaps.ts';
 import type { WebsocketSeries } from './metrics.ts';
 
 /** Time after a worker first learns of a message within which it must be delivered. A later delivery counts as missed. */
-const PATIENCE_MS = 10_000;
+const DELIVERY_TIMEOUT_MS = 10_000;
 /** A listener that leaves within this time after the last delivery may have had the message in flight. */
-const ON_ITS_WAY_MS = 1_000;
+const IN_FLIGHT_MS = 1_000;
 /** Maximum pending messages, each with one bit per slot. Beyond it, the oldest are evaluated early. */
 const MESSAGES_MAX = 4_096;
 /** Maximum remembered messages and senders. A forgotten message that arrives again counts as new. */
 const REMEMBERED_MAX = 16_384;
 
-interface Message {
+interface TrackedMessage {
   readonly id: string;
   sentMs: number;
   readonly knownMs: number;
-  lastHeardMs: number;
+  lastDeliveredMs: number;
   /** One bit per slot, set when the message is no longer expected there. */
   readonly served: Uint8Array;
   count: number;
 }
 
-export class Audience {
+export class DeliveryTracker {
   readonly #series: Pick<WebsocketSeries, 'audience' | 'silence'>;
   /** By slot: when its listener joined, and when it left (Infinity if it has not). */
   readonly #sinceMs: number[] = [];
@@ -35,14 +35,14 @@ export class Audience {
   readonly #left = new Set<number>();
   readonly #free: number[] = [];
   #listeners = 0;
-  readonly #messages = new Map<string, Message>();
-  readonly #judged = new Set<string>();
-  readonly #ids = new SentIds();
+  readonly #messages = new Map<string, TrackedMessage>();
+  readonly #evaluated = new Set<string>();
+  readonly #ids = new MessageIdParser();
   /** The highest-numbered message of each sender. */
   readonly #senders = new Map<string, { readonly number: number; readonly sentMs: number }>();
   /** The slots of senders that also listen in this worker. */
-  readonly #speakers = new Map<string, number>();
-  #latest: Message | null = null;
+  readonly #senderSlots = new Map<string, number>();
+  #latest: TrackedMessage | null = null;
   #silentSinceMs = 0;
 
   constructor(series: Pick<WebsocketSeries, 'audience' | 'silence'>) {
@@ -52,53 +52,53 @@ export class Audience {
   /** Adds a listener and returns its slot. All times are clock times. */
   enter(nowMs: number): number {
     if (this.#listeners++ === 0) this.#silentSinceMs = nowMs;
-    const seat = this.#free.pop() ?? this.#sinceMs.length;
-    this.#sinceMs[seat] = nowMs;
-    this.#untilMs[seat] = Number.POSITIVE_INFINITY;
-    return seat;
+    const slot = this.#free.pop() ?? this.#sinceMs.length;
+    this.#sinceMs[slot] = nowMs;
+    this.#untilMs[slot] = Number.POSITIVE_INFINITY;
+    return slot;
   }
 
-  leave(seat: number, nowMs: number): void {
-    this.#untilMs[seat] = nowMs;
-    this.#left.add(seat);
+  leave(slot: number, nowMs: number): void {
+    this.#untilMs[slot] = nowMs;
+    this.#left.add(slot);
     if (--this.#listeners > 0) return;
     this.#endSilence(nowMs);
-    this.settle(Number.POSITIVE_INFINITY);
+    this.evaluateExpired(Number.POSITIVE_INFINITY);
   }
 
   /** Returns false for a message sent before the listener joined, such as history that a server replays. */
-  isOwed(seat: number, sentMs: number): boolean {
-    return (this.#sinceMs[seat] as number) <= sentMs;
+  isExpected(slot: number, sentMs: number): boolean {
+    return (this.#sinceMs[slot] as number) <= sentMs;
   }
 
   /** Registers this listener as `sender`, so that it is not expected to receive its own messages. */
-  speakAs(seat: number, sender: string): void {
-    this.#speakers.set(sender, seat);
-    forgetOldest(this.#speakers);
+  registerSender(slot: number, sender: string): void {
+    this.#senderSlots.set(sender, slot);
+    forgetOldest(this.#senderSlots);
   }
 
   /** Records the delivery of an expected message. */
-  hear(seat: number, id: string, sentMs: number, nowMs: number): void {
+  recordDelivery(slot: number, id: string, sentMs: number, nowMs: number): void {
     // Consecutive calls are usually for the same message.
     if (this.#latest?.id !== id) this.#latest = this.#find(id, sentMs, nowMs);
     const message = this.#latest;
-    if (message === null || !maybeServe(message, seat)) return;
-    message.lastHeardMs = nowMs;
+    if (message === null || !maybeServe(message, slot)) return;
+    message.lastDeliveredMs = nowMs;
     if (message.count++ > 0) return;
     message.sentMs = sentMs;
     this.#endSilence(nowMs);
   }
 
   /** Evaluates the messages whose delivery timeout has passed. */
-  settle(nowMs: number): void {
+  evaluateExpired(nowMs: number): void {
     for (const message of this.#messages.values()) {
-      if (nowMs - message.knownMs < PATIENCE_MS) break;
-      this.#judge(message);
+      if (nowMs - message.knownMs < DELIVERY_TIMEOUT_MS) break;
+      this.#evaluate(message);
     }
-    for (const seat of this.#left) {
-      if (nowMs - (this.#untilMs[seat] as number) < PATIENCE_MS) break;
-      this.#left.delete(seat);
-      this.#free.push(seat);
+    for (const slot of this.#left) {
+      if (nowMs - (this.#untilMs[slot] as number) < DELIVERY_TIMEOUT_MS) break;
+      this.#left.delete(slot);
+      this.#free.push(slot);
     }
   }
 
@@ -108,8 +108,8 @@ export class Audience {
   }
 
   /** Returns null if the message has already been evaluated. */
-  #find(id: string, sentMs: number, nowMs: number): Message | null {
-    if (this.#judged.has(id)) return null;
+  #find(id: string, sentMs: number, nowMs: number): TrackedMessage | null {
+    if (this.#evaluated.has(id)) return null;
     const known = this.#messages.get(id);
     if (known !== undefined) return known;
     this.#expectSkipped(id, sentMs, nowMs);
@@ -130,26 +130,26 @@ export class Audience {
       this.#expect(`${sender}.${last.number + step}`, last.sentMs + ((sentMs - last.sentMs) * step) / steps, nowMs);
   }
 
-  #expect(id: string, sentMs: number, knownMs: number): Message {
-    if (this.#messages.size >= MESSAGES_MAX) this.#judge(this.#messages.values().next().value as Message);
+  #expect(id: string, sentMs: number, knownMs: number): TrackedMessage {
+    if (this.#messages.size >= MESSAGES_MAX) this.#evaluate(this.#messages.values().next().value as TrackedMessage);
     const served = new Uint8Array(Math.ceil(this.#sinceMs.length / 8));
-    const message = { id, sentMs, knownMs, lastHeardMs: sentMs, served, count: 0 };
+    const message = { id, sentMs, knownMs, lastDeliveredMs: sentMs, served, count: 0 };
     this.#messages.set(id, message);
-    const speaker = this.#speakers.get(this.#ids.read(id).sender);
-    if (speaker !== undefined) maybeServe(message, speaker);
+    const senderSlot = this.#senderSlots.get(this.#ids.read(id).sender);
+    if (senderSlot !== undefined) maybeServe(message, senderSlot);
     return message;
   }
 
-  #judge(message: Message): void {
-    const { id, sentMs, lastHeardMs, count } = message;
+  #evaluate(message: TrackedMessage): void {
+    const { id, sentMs, lastDeliveredMs, count } = message;
     this.#messages.delete(id);
-    this.#judged.add(id);
-    forgetOldest(this.#judged);
+    this.#evaluated.add(id);
+    forgetOldest(this.#evaluated);
     if (message === this.#latest) this.#latest = null;
     let missed = 0;
-    for (let seat = 0; seat < this.#sinceMs.length; seat++) {
-      const hasWaited = (this.#untilMs[seat] as number) >= lastHeardMs + ON_ITS_WAY_MS;
-      if (hasWaited && this.isOwed(seat, sentMs) && maybeServe(message, seat)) missed++;
+    for (let slot = 0; slot < this.#sinceMs.length; slot++) {
+      const hasWaited = (this.#untilMs[slot] as number) >= lastDeliveredMs + IN_FLIGHT_MS;
+      if (hasWaited && this.isExpected(slot, sentMs) && maybeServe(message, slot)) missed++;
     }
     if (count > 0) this.#series.audience.add(true, count);
     if (missed > 0) this.#series.audience.add(false, missed);
@@ -157,11 +157,11 @@ export class Audience {
 }
 
 /** Marks the slot as served. Returns false if it already was, or if the slot is newer than the message. */
-function maybeServe({ served }: Message, seat: number): boolean {
-  const byte = served[seat >> 3];
-  const bit = 1 << (seat & 7);
+function maybeServe({ served }: TrackedMessage, slot: number): boolean {
+  const byte = served[slot >> 3];
+  const bit = 1 << (slot & 7);
   if (byte === undefined || (byte & bit) !== 0) return false;
-  served[seat >> 3] = byte | bit;
+  served[slot >> 3] = byte | bit;
   return true;
 }
 

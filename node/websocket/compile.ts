@@ -2,25 +2,25 @@
 // incoming messages. Outgoing messages can use the variables message.id, message.seq, message.sentAtMs and
 // message.padding. The two numeric ones are unquoted in JSON.
 
-import { type JsonPath, jsonText, lookUp, parseJsonPath } from '../base/json-path.ts';
-import { LongestAnswer } from '../http/longest-answer.ts';
+import { getAtJsonPath, type JsonPath, jsonText, parseJsonPath } from '../base/json-path.ts';
+import { RecentMaxLatency } from '../http/longest-answer.ts';
 import { urlEscape } from '../plan/filters.ts';
-import type { Think } from '../plan/option-shapes.ts';
-import { compileJsonTemplate, compileTemplate, type Template, type Values } from '../plan/template.ts';
-import type { Incoming } from './incoming.ts';
-import type { Condition, ConnectionOptions, Payload, SessionOptions } from './options.ts';
+import type { ThinkTime } from '../plan/option-shapes.ts';
+import { compileJsonTemplate, compileTemplate, type Template, type TemplateValues } from '../plan/template.ts';
+import type { IncomingWebSocketMessage } from './incoming.ts';
+import type { MessageCondition, MessagePayload, WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
 import { withProtocol } from './protocols.ts';
 
 export const MESSAGE_NAMES = ['message.id', 'message.seq', 'message.sentAtMs', 'message.padding'] as const;
 const NUMERIC_NAMES = ['message.seq', 'message.sentAtMs'];
 
-export type Matcher = (message: Incoming, values: Values, captured: Values) => boolean;
+export type MessageMatcher = (message: IncomingWebSocketMessage, values: TemplateValues, captured: TemplateValues) => boolean;
 
-const areNamed = (conditions: readonly (Condition | undefined)[]): boolean =>
+const usesVariables = (conditions: readonly (MessageCondition | undefined)[]): boolean =>
   conditions.some((condition) => [condition?.equals, condition?.not].some((wanted) => String(wanted ?? '').includes('${')));
 
 /** An outgoing message. */
-export interface Message {
+export interface CompiledMessage {
   readonly template: Template;
   /** True if the template renders to the base64 encoding of a binary message. */
   readonly isBinary: boolean;
@@ -28,12 +28,12 @@ export interface Message {
   readonly isNumbered: boolean;
 }
 
-export interface Reply {
-  readonly when: Matcher;
+export interface CompiledReply {
+  readonly when: MessageMatcher;
   /** Null if the reply only captures values and sends nothing. */
-  readonly message: Message | null;
+  readonly message: CompiledMessage | null;
   readonly captures: readonly (readonly [string, JsonPath])[];
-  readonly after: Think | null;
+  readonly after: ThinkTime | null;
 }
 
 export interface CompiledWebsocket {
@@ -41,10 +41,10 @@ export interface CompiledWebsocket {
   readonly headers: readonly (readonly [string, Template])[];
   readonly subprotocols: readonly string[];
   /** Messages sent when the connection opens, and after the endpoint has joined. */
-  readonly hello: readonly Message[];
-  readonly helloInside: readonly Message[];
-  readonly goodbye: readonly Message[];
-  readonly replies: readonly Reply[];
+  readonly hello: readonly CompiledMessage[];
+  readonly helloAfterJoin: readonly CompiledMessage[];
+  readonly goodbye: readonly CompiledMessage[];
+  readonly replies: readonly CompiledReply[];
   /** Prefix that precedes the JSON in messages. */
   readonly jsonAfter: string;
   /** True if conditions refer to the endpoint's values, which are otherwise not created. */
@@ -52,29 +52,29 @@ export interface CompiledWebsocket {
   /** True if any message needs an ID. */
   readonly needsIds: boolean;
   /** The message with which a server ends the session while leaving the connection open. */
-  readonly dismissal: string | null;
-  readonly joinedWhen: Matcher | null;
-  readonly failWhen: Matcher | null;
-  readonly send: { readonly message: Message; readonly size: number; readonly intervalMs: number } | null;
+  readonly disconnectMessage: string | null;
+  readonly joinedWhen: MessageMatcher | null;
+  readonly failWhen: MessageMatcher | null;
+  readonly send: { readonly message: CompiledMessage; readonly size: number; readonly intervalMs: number } | null;
   /** `longest` is shared by all senders of the group. */
-  readonly roundTrip: { readonly when: Matcher; readonly id: JsonPath | null; readonly longest: LongestAnswer } | null;
-  readonly delivery: { readonly when: Matcher; readonly id: JsonPath | null; readonly sentAt: JsonPath } | null;
+  readonly roundTrip: { readonly when: MessageMatcher; readonly id: JsonPath | null; readonly longest: RecentMaxLatency } | null;
+  readonly delivery: { readonly when: MessageMatcher; readonly id: JsonPath | null; readonly sentAt: JsonPath } | null;
 }
 
 const pathOf = (text: string): JsonPath => parseJsonPath(text) as JsonPath;
 
-export function compileWebsocket(written: ConnectionOptions & SessionOptions): CompiledWebsocket {
+export function compileWebsocket(written: WebSocketConnectionOptions & WebSocketSessionOptions): CompiledWebsocket {
   const options = withProtocol(written);
   const { send, roundTrip, delivery, joinedWhen, failWhen, subprotocols, jsonAfter = '', replies = [] } = options;
-  const compilePayload = (payload: Payload): Message => messageOf(payload, jsonAfter);
+  const compilePayload = (payload: MessagePayload): CompiledMessage => messageOf(payload, jsonAfter);
   return {
     url: compileTemplate(options.url, urlEscape),
     headers: Object.entries(options.headers).map(([name, value]) => [name.toLowerCase(), compileTemplate(value)] as const),
     subprotocols,
     jsonAfter,
-    needsValues: areNamed([joinedWhen, failWhen, roundTrip?.when, delivery?.when, ...replies.map(({ when }) => when)]),
+    needsValues: usesVariables([joinedWhen, failWhen, roundTrip?.when, delivery?.when, ...replies.map(({ when }) => when)]),
     needsIds: send !== undefined || [...written.hello, ...replies, ...written.goodbye].some(hasMessageNames),
-    dismissal: options.dismissal,
+    disconnectMessage: options.disconnectMessage,
     replies: replies.map(({ when, after = null, captures = {}, ...payload }) => ({
       after,
       when: compileCondition(when),
@@ -82,7 +82,7 @@ export function compileWebsocket(written: ConnectionOptions & SessionOptions): C
       captures: Object.entries(captures).map(([name, path]) => [`captured.${name}`, pathOf(path)] as const),
     })),
     hello: options.hello.map(compilePayload),
-    helloInside: options.helloInside.map(compilePayload),
+    helloAfterJoin: options.helloAfterJoin.map(compilePayload),
     goodbye: options.goodbye.map(compilePayload),
     joinedWhen: joinedWhen === undefined ? null : compileCondition(joinedWhen),
     failWhen: failWhen === undefined ? null : compileCondition(failWhen),
@@ -93,7 +93,7 @@ export function compileWebsocket(written: ConnectionOptions & SessionOptions): C
         : {
             when: compileCondition(roundTrip.when),
             id: roundTrip.id === undefined ? null : pathOf(roundTrip.id),
-            longest: new LongestAnswer(),
+            longest: new RecentMaxLatency(),
           },
     delivery:
       delivery === undefined
@@ -106,9 +106,10 @@ export function compileWebsocket(written: ConnectionOptions & SessionOptions): C
   };
 }
 
-const hasMessageNames = ({ json, text, base64 }: Payload): boolean => /\$\{\s*message\./.test(text ?? base64 ?? JSON.stringify(json ?? ''));
+const hasMessageNames = ({ json, text, base64 }: MessagePayload): boolean =>
+  /\$\{\s*message\./.test(text ?? base64 ?? JSON.stringify(json ?? ''));
 
-function messageOf(payload: Payload, jsonAfter: string): Message {
+function messageOf(payload: MessagePayload, jsonAfter: string): CompiledMessage {
   const { json, text, base64 } = payload;
   const isNumbered = hasMessageNames(payload);
   if (base64 !== undefined) return { template: compileTemplate(base64), isBinary: true, isNumbered };
@@ -117,7 +118,7 @@ function messageOf(payload: Payload, jsonAfter: string): Message {
 }
 
 /** All given fields must match. `json` alone tests whether the path exists. */
-function compileCondition({ json, equals, not, contains, startsWith }: Condition): Matcher {
+function compileCondition({ json, equals, not, contains, startsWith }: MessageCondition): MessageMatcher {
   const path = json === undefined ? null : pathOf(json);
   // Without a path, the whole message is compared as text.
   const compile = (wanted: Scalar): Comparison => compileComparison(path === null ? String(wanted) : wanted);
@@ -126,14 +127,14 @@ function compileCondition({ json, equals, not, contains, startsWith }: Condition
   return (message, values, captured) => {
     if (startsWith !== undefined && !message.text.startsWith(startsWith)) return false;
     if (contains !== undefined && !message.text.includes(contains)) return false;
-    const found = path === null ? message.text : lookUp(message.json(), path);
+    const found = path === null ? message.text : getAtJsonPath(message.json(), path);
     if (found === undefined) return false;
     return (isWanted?.(found, values, captured) ?? true) && !isUnwanted?.(found, values, captured);
   };
 }
 
 type Scalar = string | number | boolean;
-type Comparison = (found: unknown, values: Values, captured: Values) => boolean;
+type Comparison = (found: unknown, values: TemplateValues, captured: TemplateValues) => boolean;
 
 function compileComparison(wanted: Scalar): Comparison {
   if (typeof wanted !== 'string') return (found) => found === wanted;

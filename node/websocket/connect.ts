@@ -4,11 +4,11 @@
 
 import type { Clock } from '../base/clock.ts';
 import { linuxCalls } from '../media/udp-linux-calls.ts';
-import type { Room } from '../wire/websocket.ts';
-import type { Connect, ConnectionGroup } from './connection.ts';
-import { Dialler } from './dial-linux.ts';
-import type { ConnectionOptions, SessionOptions } from './options.ts';
-import type { Streams } from './stream.ts';
+import type { ReassemblyBudget } from '../wire/websocket.ts';
+import type { WebSocketConnectionGroup, WebSocketConnector } from './connection.ts';
+import { LinuxDialer } from './dial-linux.ts';
+import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+import type { ByteStreamFactory } from './stream.ts';
 import { LinuxStreams } from './stream-linux.ts';
 import { NodeStreams } from './stream-node.ts';
 import { ThinConnection } from './thin-connection.ts';
@@ -16,25 +16,25 @@ import { tracedConnect } from './trace.ts';
 import { WsConnection } from './ws-connection.ts';
 
 /** Memory limit for the incomplete messages of a whole worker: four times the largest message that a scenario can allow. */
-const ROOM_BYTES = 256 * 1024 * 1024;
+const MESSAGE_MEMORY_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
  * `thin`: the lightweight client, which reads in batches. `prompt`: the same client, but it reads immediately, at the
  * cost of one wake-up per message.
  */
-export type Carrier = 'thin' | 'prompt' | 'ws';
+export type WebSocketClientKind = 'thin' | 'prompt' | 'ws';
 
-export const carrierFor = ({
+export const clientKindFor = ({
   send,
   compression,
   proxy,
-}: Pick<ConnectionOptions & SessionOptions, 'send' | 'compression' | 'proxy'>): Carrier =>
+}: Pick<WebSocketConnectionOptions & WebSocketSessionOptions, 'send' | 'compression' | 'proxy'>): WebSocketClientKind =>
   send === undefined && compression !== true && proxy === undefined ? 'thin' : 'ws';
 
 interface Shared {
-  readonly plain: Readonly<Record<'thin' | 'prompt', Streams>>;
-  readonly secure: Streams;
-  readonly room: Room;
+  readonly plain: Readonly<Record<'thin' | 'prompt', ByteStreamFactory>>;
+  readonly secure: ByteStreamFactory;
+  readonly room: ReassemblyBudget;
 }
 
 /** Keyed by the worker's clock, because tests run several workers in one process. */
@@ -44,22 +44,26 @@ function sharedBy(clock: Clock): Shared {
   let found = shared.get(clock);
   if (found === undefined) {
     const calls = linuxCalls();
-    const secure = new NodeStreams(clock.nowMs, calls === null ? null : new Dialler(calls));
-    const plainly = (pace: 'resting' | 'prompt'): Streams => (calls === null ? secure : new LinuxStreams(calls, clock, pace));
-    found = { plain: { thin: plainly('resting'), prompt: plainly('prompt') }, secure, room: { bytes: 0, bytesMax: ROOM_BYTES } };
+    const secure = new NodeStreams(clock.nowMs, calls === null ? null : new LinuxDialer(calls));
+    const plainly = (pace: 'resting' | 'prompt'): ByteStreamFactory => (calls === null ? secure : new LinuxStreams(calls, clock, pace));
+    found = {
+      plain: { thin: plainly('resting'), prompt: plainly('prompt') },
+      secure,
+      room: { bytes: 0, bytesMax: MESSAGE_MEMORY_BYTES_MAX },
+    };
     shared.set(clock, found);
   }
   return found;
 }
 
-export function connectBy(carrier: Carrier, group: ConnectionGroup): Connect {
-  const connect = clientOf(carrier, group);
+export function connectorFor(kind: WebSocketClientKind, group: WebSocketConnectionGroup): WebSocketConnector {
+  const connect = clientOf(kind, group);
   return group.trace === undefined ? connect : tracedConnect(connect, group.trace, group.subprotocols);
 }
 
-function clientOf(carrier: Carrier, group: ConnectionGroup): Connect {
-  if (carrier === 'ws') return (init, listener) => new WsConnection(group, init, listener);
+function clientOf(kind: WebSocketClientKind, group: WebSocketConnectionGroup): WebSocketConnector {
+  if (kind === 'ws') return (init, listener) => new WsConnection(group, init, listener);
   const { plain, secure, room } = sharedBy(group.clock);
-  const thin = { ...group, room, streamsFor: (isSecure: boolean) => (isSecure ? secure : plain[carrier]) };
+  const thin = { ...group, room, streamsFor: (isSecure: boolean) => (isSecure ? secure : plain[kind]) };
   return (init, listener) => new ThinConnection(thin, init, listener);
 }

@@ -10,21 +10,21 @@ import { networkCause, networkDetail, networkFields } from '../base/network-caus
 import type { Trace } from '../base/trace.ts';
 import type { CookieFields } from '../http/cookies.ts';
 import { bodySuffix, EXCERPT_SOURCE_BYTES, secretsSent } from '../http/excerpt.ts';
-import type { Link } from '../http/link.ts';
+import type { ConnectionSettings } from '../http/link.ts';
 import { retryAfterMs } from '../http/retry-after.ts';
-import { withLogin } from '../http/url.ts';
-import type { ConnectionOptions } from './options.ts';
+import { withUrlCredentials } from '../http/url.ts';
+import type { WebSocketConnectionOptions } from './options.ts';
 
 /** Settings shared by all connections of a group. */
-export interface ConnectionGroup {
-  readonly options: Pick<ConnectionOptions, 'connectTimeout' | 'messageBytesMax' | 'compression'>;
-  readonly link: Link;
+export interface WebSocketConnectionGroup {
+  readonly options: Pick<WebSocketConnectionOptions, 'connectTimeout' | 'messageBytesMax' | 'compression'>;
+  readonly link: ConnectionSettings;
   readonly subprotocols: readonly string[];
   readonly clock: Clock;
   readonly trace?: Trace | undefined;
 }
 
-export interface ConnectionInit {
+export interface WebSocketConnectionInit {
   /** A ws:// or wss:// URL that the caller has checked against the target allowlist. */
   readonly url: string;
   /** Headers of the upgrade request, as alternating names and values. */
@@ -36,16 +36,16 @@ export interface ConnectionInit {
  * synchronously during construction, or after destroy(). `atMs` is the clock time at which the data reached this
  * machine.
  */
-export interface ConnectionListener {
-  readonly onOpen: (atMs: number, answer: CookieFields) => void;
-  readonly onRefused: (refusal: Refusal) => void;
+export interface WebSocketListener {
+  readonly onOpen: (atMs: number, response: CookieFields) => void;
+  readonly onRefused: (failure: ConnectFailure) => void;
   /** `data` is valid only during the call. */
   readonly onMessage: (data: Buffer, atMs: number) => void;
   readonly onPong: (data: Buffer, atMs: number) => void;
-  readonly onClosed: (closed: Closed) => void;
+  readonly onClosed: (closed: WebSocketClose) => void;
 }
 
-export interface Refusal {
+export interface ConnectFailure {
   readonly side: 'target' | 'generator';
   readonly cause: string;
   readonly example: string;
@@ -53,19 +53,19 @@ export interface Refusal {
   /** The wait that the target requested with Retry-After, or 0. */
   readonly retryAfterMs?: number;
   /** The HTTP response, if the target rejected the upgrade. */
-  readonly response?: RefusedHandshake;
+  readonly response?: RejectedHandshake;
 }
 
-export interface Closed {
+export interface WebSocketClose {
   readonly code: number;
   readonly example: string;
   readonly fields?: ErrorFields;
   /** Set if the generator closed the connection because it reached its memory limit. The target is not at fault. */
-  readonly isOutOfRoom?: true;
+  readonly isOutOfMemory?: true;
 }
 
-export interface Connection {
-  readonly pending: Pending;
+export interface WebSocketConnection {
+  readonly pending: PendingHandshake;
   readonly isConnecting: boolean;
   readonly isOpen: boolean;
   /** Bytes queued for sending that the network has not accepted yet. */
@@ -79,45 +79,52 @@ export interface Connection {
 }
 
 /** Starts connecting. Throws for an invalid WebSocket URL or invalid headers. */
-export type Connect = (init: ConnectionInit, listener: ConnectionListener) => Connection;
+export type WebSocketConnector = (init: WebSocketConnectionInit, listener: WebSocketListener) => WebSocketConnection;
 
 /** The stage of the handshake that is in progress. */
-export interface Pending {
+export interface PendingHandshake {
   readonly stage: 'connect' | 'upgrade';
   readonly address: string;
 }
 
-export const pendingAt = (address: string, isConnected: boolean): Pending => ({ stage: isConnected ? 'upgrade' : 'connect', address });
+export const pendingAt = (address: string, isConnected: boolean): PendingHandshake => ({
+  stage: isConnected ? 'upgrade' : 'connect',
+  address,
+});
 
-export const pendingText = ({ stage, address }: Pending): string =>
+export const pendingText = ({ stage, address }: PendingHandshake): string =>
   `at ${address}: no ${stage === 'upgrade' ? 'response to the handshake' : 'connection'}`;
 
-export const lateRefusal = (pending: Pending, connectTimeout: number): Refusal => ({
+export const timeoutFailure = (pending: PendingHandshake, connectTimeout: number): ConnectFailure => ({
   side: 'target',
   cause: 'connect-timeout',
   example: `${pendingText(pending)} within ${connectTimeout} ms`,
   fields: pending,
 });
 
-export const networkRefusal = (error: Error, pending: Pending): Refusal => ({
+export const networkFailure = (error: Error, pending: PendingHandshake): ConnectFailure => ({
   ...networkCause(error),
   example: `at ${pending.address}: ${networkDetail(error, pending.address)}`,
   fields: { ...pending, ...networkFields(error) },
 });
 
 /** How long the body of a refused handshake is awaited when it did not arrive with the headers. */
-export const REFUSAL_BODY_MS_MAX = 500;
+export const REJECTION_BODY_MS_MAX = 500;
 
-export interface RefusedHandshake {
+export interface RejectedHandshake {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   /** The part of the body that has arrived. */
   readonly body: Uint8Array;
 }
 
-export function statusRefusal(init: ConnectionInit, address: string, { status, headers, body }: RefusedHandshake): Refusal {
+export function statusFailure(
+  init: WebSocketConnectionInit,
+  address: string,
+  { status, headers, body }: RejectedHandshake,
+): ConnectFailure {
   const secrets = (): string[] =>
-    secretsSent({ path: init.url, headers: withLogin(init.headers, init.url.replace(/^ws/i, 'http')) ?? [], body: undefined });
+    secretsSent({ path: init.url, headers: withUrlCredentials(init.headers, init.url.replace(/^ws/i, 'http')) ?? [], body: undefined });
   return {
     side: 'target',
     cause: `status-${status}`,
@@ -129,20 +136,20 @@ export function statusRefusal(init: ConnectionInit, address: string, { status, h
   };
 }
 
-export const CLOSED_EARLY: Refusal = { side: 'target', cause: 'reset', example: 'closed during the handshake' };
+export const CLOSED_EARLY: ConnectFailure = { side: 'target', cause: 'reset', example: 'closed during the handshake' };
 
 /** `why` is the reason given by the target or the operating system. */
-export function closedByTarget(host: string, code: number, why: string): Closed {
+export function closedByTarget(host: string, code: number, why: string): WebSocketClose {
   const what = code === 1006 ? 'connection lost without a close frame' : `closed by the target with code ${code}`;
   return { code, example: `at ${host}: ${what}${why === '' ? '' : ` (${why})`}`, fields: { address: host } };
 }
 
-export const tooLarge = (messageBytesMax: number): Closed => ({
+export const messageTooLarge = (messageBytesMax: number): WebSocketClose => ({
   code: 1009,
   example: `closed by the endpoint: a message was larger than messageBytesMax (${messageBytesMax}); raise it if such messages are expected`,
 });
 
-export const brokenProtocol = (host: string, code: number, what: string): Closed => ({
+export const protocolErrorClose = (host: string, code: number, what: string): WebSocketClose => ({
   code,
   example: `at ${host}: closed by the endpoint: protocol error (${what})`,
   fields: { address: host },

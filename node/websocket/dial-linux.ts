@@ -23,12 +23,12 @@ import { writeSockaddr } from '../media/udp-linux-sockaddr.ts';
 import { addressesToward, isLoopback, loopbackAddresses, SourceAddresses } from './source-addresses.ts';
 
 /** A socket that is connected or connecting. */
-export interface Way {
+export interface DialedSocket {
   readonly fd: number;
   readonly address: string;
   readonly port: number;
   /** Fallback addresses to try if this one fails. */
-  readonly others: readonly string[];
+  readonly fallbackAddresses: readonly string[];
   readonly sources: SourceAddresses;
   readonly source: number;
 }
@@ -41,7 +41,7 @@ interface Sources {
 
 const VALUE_AT = SOCKADDR_BYTES;
 
-export class Dialler {
+export class LinuxDialer {
   readonly #calls: LinuxCalls;
   readonly #addresses: AddressTable = createAddressTable();
   readonly #arena: Arena;
@@ -53,19 +53,19 @@ export class Dialler {
   }
 
   /** `address` is an IP literal. */
-  dial(address: string, port: number, others: readonly string[]): Way | Error {
+  dial(address: string, port: number, fallbackAddresses: readonly string[]): DialedSocket | Error {
     const { sources } = this.#sourcesToward(address, port);
     for (;;) {
       const source = sources.take();
       if (source < 0) {
-        sources.forgetFull();
+        sources.clearExhausted();
         return Object.assign(new Error(`connect EADDRNOTAVAIL ${address}:${port}`), { code: 'EADDRNOTAVAIL' });
       }
       const fd = this.#connect(address, port, sources.at(source));
-      if (typeof fd === 'number') return { fd, address, port, others, sources, source };
+      if (typeof fd === 'number') return { fd, address, port, fallbackAddresses, sources, source };
       sources.release(source);
       if (fd.code !== 'EADDRNOTAVAIL') return fd;
-      sources.noteFull(source);
+      sources.markExhausted(source);
     }
   }
 
@@ -74,7 +74,7 @@ export class Dialler {
     return this.#sourcesToward(address, port).found;
   }
 
-  hangUp({ fd, sources, source }: Way): void {
+  close({ fd, sources, source }: DialedSocket): void {
     this.#calls.close(fd);
     sources.release(source);
   }
@@ -104,8 +104,8 @@ export class Dialler {
   /** Returns the descriptor, or an error. */
   #connect(address: string, port: number, from: string | null): number | (Error & { code?: string }) {
     const calls = this.#calls;
-    const place = this.#addresses.intern(address, port);
-    const fd = calls.socket(place.family === 4 ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const endpoint = this.#addresses.intern(address, port);
+    const fd = calls.socket(endpoint.family === 4 ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) return socketError(calls, 'socket', address, port);
     const failed = (syscall: string): Error => {
       const error = socketError(calls, syscall, address, port);

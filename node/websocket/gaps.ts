@@ -16,7 +16,7 @@ interface Id {
 }
 
 /** Parses message IDs and caches the last one, because thousands of receivers in a group get the same message in a row. */
-export class SentIds {
+export class MessageIdParser {
   #last: Id = { text: '', sender: '', number: -1 };
 
   read(text: string): Id {
@@ -30,20 +30,20 @@ export class SentIds {
   }
 }
 
-export class Gaps {
-  readonly #ids: SentIds;
+export class GapDetector {
+  readonly #ids: MessageIdParser;
   readonly #ratio: ReturnType<Recorder['rate']>;
   #sender = '';
   #last = -1;
   #others: Map<string, number> | null = null;
 
-  constructor(ids: SentIds, ratio: ReturnType<Recorder['rate']>) {
+  constructor(ids: MessageIdParser, ratio: ReturnType<Recorder['rate']>) {
     this.#ids = ids;
     this.#ratio = ratio;
   }
 
   /** Records the arrival of a message with this ID. */
-  note(text: string): void {
+  record(text: string): void {
     this.#ratio.add(true);
     const { sender, number } = this.#ids.read(text);
     if (number < 0) return;

@@ -3,14 +3,14 @@
 
 import { hash, randomBytes } from 'node:crypto';
 import { networkDetail } from '../base/network-cause.ts';
-import { splitUrl, withLogin } from '../http/url.ts';
-import { requestHead, type UpgradeAnswer } from '../wire/http1.ts';
-import type { ConnectionInit, Refusal, RefusedHandshake } from './connection.ts';
+import { splitUrl, withUrlCredentials } from '../http/url.ts';
+import { requestHead, type UpgradeResponse } from '../wire/http1.ts';
+import type { ConnectFailure, RejectedHandshake, WebSocketConnectionInit } from './connection.ts';
 
 const GUID = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 const KEY_BYTES = 16;
 
-export interface Upgrade {
+export interface UpgradeRequest {
   readonly isSecure: boolean;
   readonly hostname: string;
   readonly port: number;
@@ -22,17 +22,17 @@ export interface Upgrade {
 }
 
 /** Throws for an invalid WebSocket URL or invalid headers. */
-export function upgradeTo({ url, headers }: ConnectionInit, subprotocols: readonly string[]): Upgrade {
+export function upgradeRequestFor({ url, headers }: WebSocketConnectionInit, subprotocols: readonly string[]): UpgradeRequest {
   const web = url.replace(/^ws/i, 'http');
-  const place = /^wss?:/i.test(url) ? splitUrl(web) : undefined;
-  if (place === undefined) throw new SyntaxError(`Invalid URL: ${url}`);
-  const { hostname, port, host, protocol } = new URL(place.origin);
+  const target = /^wss?:/i.test(url) ? splitUrl(web) : undefined;
+  if (target === undefined) throw new SyntaxError(`Invalid URL: ${url}`);
+  const { hostname, port, host, protocol } = new URL(target.origin);
   const isSecure = protocol === 'https:';
   const key = randomBytes(KEY_BYTES).toString('base64');
   const own = ['sec-websocket-version', '13', 'sec-websocket-key', key, 'connection', 'Upgrade', 'upgrade', 'websocket'];
   const wanted = subprotocols.length === 0 ? [] : ['sec-websocket-protocol', subprotocols.join(',')];
-  const fields = [...own, ...(withLogin(headers, web) ?? []), ...wanted];
-  const head = requestHead({ method: 'GET', path: place.path, host, fields, bodyBytes: null });
+  const fields = [...own, ...(withUrlCredentials(headers, web) ?? []), ...wanted];
+  const head = requestHead({ method: 'GET', path: target.path, host, fields, bodyBytes: null });
   if (head === null) throw new TypeError(`invalid character in a header or in the path of ${url}`);
   return {
     isSecure,
@@ -44,7 +44,7 @@ export function upgradeTo({ url, headers }: ConnectionInit, subprotocols: readon
   };
 }
 
-const garbage = (host: string, what: string): Refusal => ({
+const garbage = (host: string, what: string): ConnectFailure => ({
   side: 'target',
   cause: 'garbage',
   example: `at ${host}: ${networkDetail({ message: what }, host)}`,
@@ -52,10 +52,10 @@ const garbage = (host: string, what: string): Refusal => ({
 });
 
 /** Parses a response whose status is not 101. `bytes` is everything received so far; of a chunked body, only the first chunk is used. */
-export function refusedHandshake(
-  { status, fields, length }: UpgradeAnswer,
+export function parseRejectedHandshake(
+  { status, fields, length }: UpgradeResponse,
   bytes: Buffer,
-): RefusedHandshake & { readonly isBodyDue: boolean } {
+): RejectedHandshake & { readonly isBodyDue: boolean } {
   const headers = Object.fromEntries(Object.entries(fields.all()).filter(([, value]) => typeof value === 'string'));
   const rest = bytes.subarray(length);
   if (headers['transfer-encoding'] === undefined)
@@ -66,9 +66,14 @@ export function refusedHandshake(
 }
 
 /** Validates a 101 response, or converts a parse error. Returns null if the connection is open. */
-export function refusalOf(answer: UpgradeAnswer | string, host: string, accept: string, subprotocols: readonly string[]): Refusal | null {
-  if (typeof answer === 'string') return garbage(host, answer);
-  const fields = answer.fields.all();
+export function validateUpgradeResponse(
+  response: UpgradeResponse | string,
+  host: string,
+  accept: string,
+  subprotocols: readonly string[],
+): ConnectFailure | null {
+  if (typeof response === 'string') return garbage(host, response);
+  const fields = response.fields.all();
   const field = (name: string): string | undefined => (typeof fields[name] === 'string' ? fields[name] : undefined);
   if (field('upgrade')?.toLowerCase() !== 'websocket') return garbage(host, 'Invalid Upgrade header');
   if (!/\bupgrade\b/i.test(String(fields.connection))) return garbage(host, 'Invalid Connection header');

@@ -4,55 +4,55 @@
 import { lookup } from 'node:dns';
 import { isIP } from 'node:net';
 
-type Answered = (addresses: readonly string[], error: (Error & { code?: string }) | null) => void;
+type LookupCallback = (addresses: readonly string[], error: (Error & { code?: string }) | null) => void;
 
 /** Cache lifetime, as in browsers, so that a target whose address changes is found again. */
-const KEPT_MS = 30_000;
+const TTL_MS = 30_000;
 const NAMES_MAX = 1_000;
 
-interface Known {
+interface CacheEntry {
   addresses: readonly string[];
   untilMs: number;
-  waiting: Answered[];
-  asked: number;
+  waiting: LookupCallback[];
+  useCount: number;
 }
 
-export class HostAddresses {
+export class DnsCache {
   readonly #nowMs: () => number;
-  readonly #known = new Map<string, Known>();
+  readonly #known = new Map<string, CacheEntry>();
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
   }
 
   /** Calls back, synchronously or later, with the addresses in the order in which to try them. */
-  find(host: string, answered: Answered): void {
-    if (isIP(host) !== 0) return answered([host], null);
+  resolve(host: string, callback: LookupCallback): void {
+    if (isIP(host) !== 0) return callback([host], null);
     let known = this.#known.get(host);
     if (known === undefined) {
       if (this.#known.size >= NAMES_MAX) this.#known.clear();
-      known = { addresses: [], untilMs: Number.NEGATIVE_INFINITY, waiting: [], asked: 0 };
+      known = { addresses: [], untilMs: Number.NEGATIVE_INFINITY, waiting: [], useCount: 0 };
       this.#known.set(host, known);
     }
-    if (known.untilMs > this.#nowMs()) return answered(turned(known), null);
-    known.waiting.push(answered);
-    if (known.waiting.length === 1) this.#ask(host, known);
+    if (known.untilMs > this.#nowMs()) return callback(rotated(known), null);
+    known.waiting.push(callback);
+    if (known.waiting.length === 1) this.#lookUp(host, known);
   }
 
-  #ask(host: string, known: Known): void {
+  #lookUp(host: string, known: CacheEntry): void {
     lookup(host, { all: true }, (error, found) => {
       if (error === null) {
         known.addresses = found.map(({ address }) => address);
-        known.untilMs = this.#nowMs() + KEPT_MS;
+        known.untilMs = this.#nowMs() + TTL_MS;
       }
-      for (const answered of known.waiting.splice(0)) answered(turned(known), error);
+      for (const callback of known.waiting.splice(0)) callback(rotated(known), error);
     });
   }
 }
 
-function turned(known: Known): readonly string[] {
+function rotated(known: CacheEntry): readonly string[] {
   const { addresses } = known;
   if (addresses.length < 2) return addresses;
-  const first = known.asked++ % addresses.length;
+  const first = known.useCount++ % addresses.length;
   return [...addresses.slice(first), ...addresses.slice(0, first)];
 }

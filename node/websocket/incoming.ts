@@ -4,37 +4,37 @@
 import { parseJson } from '../base/json-path.ts';
 
 /** An incoming message: its text, and its lazily parsed JSON. */
-export interface Incoming {
+export interface IncomingWebSocketMessage {
   readonly text: string;
   readonly json: () => unknown;
 }
 
 /** Longer messages are not cached, because comparing them costs as much as decoding them. */
-const KEPT_BYTES_MAX = 16_384;
+const CACHED_BYTES_MAX = 16_384;
 
 export class MessageReader {
   readonly #jsonAfter: string;
-  readonly #bytes = Buffer.allocUnsafeSlow(KEPT_BYTES_MAX);
+  readonly #bytes = Buffer.allocUnsafeSlow(CACHED_BYTES_MAX);
   #length = -1;
-  #last: Incoming | null = null;
+  #last: IncomingWebSocketMessage | null = null;
 
   /** Some protocols put numbers before the JSON, for the packet type and the acknowledgment ID. */
   constructor(jsonAfter: string) {
     this.#jsonAfter = jsonAfter;
   }
 
-  read(data: Buffer): Incoming {
+  read(data: Buffer): IncomingWebSocketMessage {
     const { length } = data;
     if (this.#last !== null && length === this.#length && data.compare(this.#bytes, 0, length) === 0) return this.#last;
     const message = incoming(data.toString('utf8'), this.#jsonAfter);
-    this.#length = length <= KEPT_BYTES_MAX ? length : -1;
+    this.#length = length <= CACHED_BYTES_MAX ? length : -1;
     this.#last = this.#length < 0 ? null : message;
     if (this.#length >= 0) data.copy(this.#bytes);
     return message;
   }
 }
 
-function incoming(text: string, jsonAfter: string): Incoming {
+function incoming(text: string, jsonAfter: string): IncomingWebSocketMessage {
   let value: unknown;
   let isParsed = false;
   return {

@@ -2,10 +2,10 @@
 
 import type { OncePlan } from '../endpoints/endpoint.ts';
 import { shortWait } from '../plan/short-waits.ts';
-import type { StayingOptions } from './staying-group.ts';
+import type { ReconnectingSocketOptions } from './staying-group.ts';
 
 /** The endpoint does not reconnect. It sends one message per second, or two messages during a stay of less than 2 s. */
-export function sessionOnce<Options extends StayingOptions>(options: Options, stayMs: number): OncePlan<Options> {
+export function sessionOnce<Options extends ReconnectingSocketOptions>(options: Options, stayMs: number): OncePlan<Options> {
   const { send, replies, roundTrip } = options;
   const expectsReply = send !== undefined && roundTrip !== undefined;
   return {

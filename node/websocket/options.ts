@@ -5,13 +5,13 @@
 
 import { z } from 'zod';
 import { linkFields } from '../plan/call-shape.ts';
-import { durationShape, headersShape, jsonPathShape, jsonShape, nameShape, thinkShape } from '../plan/option-shapes.ts';
+import { durationSchema, headersSchema, jsonPathSchema, jsonSchema, nameSchema, thinkSchema } from '../plan/option-shapes.ts';
 import { isCloseCode } from '../wire/websocket.ts';
 
 /** Selects incoming messages. All given fields must match. */
-export const conditionShape = z
+export const messageConditionSchema = z
   .strictObject({
-    json: jsonPathShape.optional(),
+    json: jsonPathSchema.optional(),
     equals: z
       .union([z.string(), z.number(), z.boolean()])
       .optional()
@@ -23,7 +23,7 @@ export const conditionShape = z
   .refine((condition) => Object.keys(condition).length > 0, { message: 'specify json, equals, not, contains or startsWith' });
 
 const payloadFields = {
-  json: jsonShape.optional(),
+  json: jsonSchema.optional(),
   text: z.string().optional(),
   base64: z.string().optional().describe('A binary message, base64-encoded. May contain ${...}.'),
 };
@@ -32,15 +32,15 @@ const payloadsIn = (written: object): number => Object.keys(payloadFields).filte
 const isPayload = (written: object): boolean => payloadsIn(written) === 1;
 const NO_PAYLOAD = { message: 'a message needs exactly one of json, text or base64' };
 
-const payloadShape = z.strictObject(payloadFields).refine(isPayload, NO_PAYLOAD);
+const payloadSchema = z.strictObject(payloadFields).refine(isPayload, NO_PAYLOAD);
 
-const replyShape = z
+const replySchema = z
   .strictObject({
     ...payloadFields,
-    when: conditionShape.describe('Replies to every message that matches this condition.'),
-    after: thinkShape.optional().describe('Delay before the reply is sent.'),
+    when: messageConditionSchema.describe('Replies to every message that matches this condition.'),
+    after: thinkSchema.optional().describe('Delay before the reply is sent.'),
     captures: z
-      .record(nameShape, jsonPathShape)
+      .record(nameSchema, jsonPathSchema)
       .optional()
       .describe('NAME: JSON path into the matched message. The value becomes ${captured.NAME}.'),
   })
@@ -50,7 +50,7 @@ const replyShape = z
 
 export const connectionFields = {
   url: z.string().min(1).describe('A ws:// or wss:// URL. May contain ${...}.'),
-  headers: headersShape
+  headers: headersSchema
     .refine((headers) => !Object.keys(headers).some((name) => name.toLowerCase() === 'sec-websocket-protocol'), {
       message: 'list subprotocols under subprotocols, not as a header',
     })
@@ -63,7 +63,7 @@ export const connectionFields = {
   subprotocols: z.array(z.string()).max(10).default([]),
   ...linkFields,
   insecureTls: z.boolean().default(false),
-  connectTimeout: durationShape.default(10_000),
+  connectTimeout: durationSchema.default(10_000),
   messageBytesMax: z
     .int()
     .min(125)
@@ -79,19 +79,19 @@ export const connectionFields = {
 
 export const sessionFields = {
   hello: z
-    .array(payloadShape)
+    .array(payloadSchema)
     .max(20)
     .default([])
     .describe(
       "Messages to send when the connection opens, for example to log in or subscribe. With `protocol`, they follow the protocol's handshake.",
     ),
-  failWhen: conditionShape.optional().describe('A message that matches this condition counts as an error.'),
-  joinedWhen: conditionShape
+  failWhen: messageConditionSchema.optional().describe('A message that matches this condition counts as an error.'),
+  joinedWhen: messageConditionSchema
     .optional()
     .describe('The endpoint has joined when a matching message arrives. By default, it joins when the connection opens.'),
   jsonAfter: z.string().min(1).max(100).optional().describe('Prefix that precedes the JSON in messages, such as 42 in Socket.IO.'),
-  replies: z.array(replyShape).max(50).optional().describe('Automatic replies to matching incoming messages.'),
-  joinTimeout: durationShape.default(10_000),
+  replies: z.array(replySchema).max(50).optional().describe('Automatic replies to matching incoming messages.'),
+  joinTimeout: durationSchema.default(10_000),
   send: z
     .strictObject({
       rate: z
@@ -107,25 +107,25 @@ export const sessionFields = {
         .max(1024 * 1024)
         .optional()
         .describe('Total message size in bytes, reached by filling ${message.padding}.'),
-      behindMax: durationShape.default(5_000).describe('Messages that are more than this behind schedule are skipped and counted.'),
+      behindMax: durationSchema.default(5_000).describe('Messages that are more than this behind schedule are skipped and counted.'),
     })
     .refine(isPayload, NO_PAYLOAD)
     .optional(),
   roundTrip: z
     .strictObject({
-      when: conditionShape.describe('Matches the response to a sent message, or its echo.'),
-      id: jsonPathShape.optional().describe('JSON path of ${message.id} in the response. By default, responses are matched in order.'),
-      timeout: durationShape.default(10_000),
+      when: messageConditionSchema.describe('Matches the response to a sent message, or its echo.'),
+      id: jsonPathSchema.optional().describe('JSON path of ${message.id} in the response. By default, responses are matched in order.'),
+      timeout: durationSchema.default(10_000),
     })
     .optional()
     .describe('Measures ws_rtt: the time from the scheduled sending of a message until its response or echo arrives.'),
   delivery: z
     .strictObject({
-      when: conditionShape.describe('Matches a message that another endpoint sent.'),
-      id: jsonPathShape
+      when: messageConditionSchema.describe('Matches a message that another endpoint sent.'),
+      id: jsonPathSchema
         .optional()
         .describe("JSON path of ${message.id}. Needed to exclude the endpoint's own messages and to detect gaps."),
-      sentAt: jsonPathShape.describe('JSON path of ${message.sentAtMs}.'),
+      sentAt: jsonPathSchema.describe('JSON path of ${message.sentAtMs}.'),
       toAll: z
         .boolean()
         .optional()
@@ -134,23 +134,23 @@ export const sessionFields = {
     .refine(({ toAll, id }) => toAll !== true || id !== undefined, { message: 'broadcast needs id to identify messages' })
     .optional()
     .describe('Measures ws_delivery: the time from the scheduled sending by another endpoint until the message arrives.'),
-  ping: durationShape.optional().describe('Interval between WebSocket pings. ws_ping measures the time until the pong.'),
-  silenceMax: durationShape.optional().describe('The connection counts as lost after this time without a message or pong.'),
-  goodbye: z.array(payloadShape).max(20).default([]).describe('Messages to send before closing the connection.'),
+  ping: durationSchema.optional().describe('Interval between WebSocket pings. ws_ping measures the time until the pong.'),
+  silenceMax: durationSchema.optional().describe('The connection counts as lost after this time without a message or pong.'),
+  goodbye: z.array(payloadSchema).max(20).default([]).describe('Messages to send before closing the connection.'),
 };
 
 /** Reconnection with exponential backoff after a lost connection. */
-export const reconnectShape = z.strictObject({
+export const reconnectSchema = z.strictObject({
   attempts: z.int().min(0).max(1000).default(3),
-  wait: thinkShape,
+  wait: thinkSchema,
   factor: z.number().min(1).max(10).default(2),
-  max: durationShape.optional().describe('Maximum wait between attempts.'),
+  max: durationSchema.optional().describe('Maximum wait between attempts.'),
   jitter: z.number().min(0).max(1).optional().describe('Varies each wait randomly by up to this fraction.'),
   resets: z.boolean().optional().describe('Resets the attempt count and the backoff after a connection has opened.'),
 });
 
-export type ReconnectOptions = z.output<typeof reconnectShape>;
-export type ConnectionOptions = z.output<z.ZodObject<typeof connectionFields>>;
-export type SessionOptions = z.output<z.ZodObject<typeof sessionFields>>;
-export type Condition = z.output<typeof conditionShape>;
-export type Payload = z.output<typeof payloadShape>;
+export type ReconnectOptions = z.output<typeof reconnectSchema>;
+export type WebSocketConnectionOptions = z.output<z.ZodObject<typeof connectionFields>>;
+export type WebSocketSessionOptions = z.output<z.ZodObject<typeof sessionFields>>;
+export type MessageCondition = z.output<typeof messageConditionSchema>;
+export type MessagePayload = z.output<typeof payloadSchema>;

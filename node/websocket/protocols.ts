@@ -2,29 +2,29 @@
 // which the server disconnects. Each preset is expressed in the ordinary options, and the scenario's own settings take
 // precedence.
 
-import type { ConnectionOptions, Payload, SessionOptions } from './options.ts';
+import type { MessagePayload, WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
 
-type Options = ConnectionOptions & SessionOptions;
-type Known = Pick<Options, 'joinedWhen' | 'failWhen' | 'jsonAfter'> & {
+type Options = WebSocketConnectionOptions & WebSocketSessionOptions;
+type ProtocolPreset = Pick<Options, 'joinedWhen' | 'failWhen' | 'jsonAfter'> & {
   readonly subprotocols?: Options['subprotocols'];
   readonly replies: NonNullable<Options['replies']>;
   /** The default handshake message. One from the scenario, for example with a token, replaces it. */
-  readonly opening: Payload;
-  readonly isOpening: (message: Payload) => boolean;
-  readonly dismissal?: string;
+  readonly opening: MessagePayload;
+  readonly isOpening: (message: MessagePayload) => boolean;
+  readonly disconnectMessage?: string;
 };
 
 /** Engine.IO requires its version and the transport in the query. */
 function socketIoUrl(url: string): string {
   if (/[?&]EIO=/.test(url)) return url;
-  const [place = '', query] = url.split('?');
-  const path = /\/\/[^/]+\/[^/]/.test(place) ? place : `${place.replace(/\/$/, '')}/socket.io/`;
+  const [base = '', query] = url.split('?');
+  const path = /\/\/[^/]+\/[^/]/.test(base) ? base : `${base.replace(/\/$/, '')}/socket.io/`;
   return `${path}?${query === undefined ? '' : `${query}&`}EIO=4&transport=websocket`;
 }
 
 /** Every packet of a namespace names it after the packet type, as in the handshake `40/live,`. */
-function socketIo({ hello }: Options): Known {
-  const isOpening = ({ text = '' }: Payload): boolean => text.startsWith('40');
+function socketIo({ hello }: Options): ProtocolPreset {
+  const isOpening = ({ text = '' }: MessagePayload): boolean => text.startsWith('40');
   const name = /^40(\/[^,]+)/.exec(hello.find(isOpening)?.text ?? '')?.[1];
   // A namespace that varies by endpoint must be written into the scenario's messages.
   const namespace = name === undefined || name.includes('${') ? '' : `${name},`;
@@ -34,12 +34,12 @@ function socketIo({ hello }: Options): Known {
     isOpening,
     joinedWhen: { startsWith: `40${namespace}` },
     failWhen: { startsWith: '44' },
-    dismissal: `41${namespace}`,
+    disconnectMessage: `41${namespace}`,
     replies: [{ when: { equals: '2' }, text: '3' }],
   };
 }
 
-const protocols: Readonly<Record<NonNullable<Options['protocol']>, (options: Options) => Known>> = {
+const protocols: Readonly<Record<NonNullable<Options['protocol']>, (options: Options) => ProtocolPreset>> = {
   'socket.io': socketIo,
   'graphql-ws': () => ({
     subprotocols: ['graphql-transport-ws'],
@@ -53,25 +53,25 @@ const protocols: Readonly<Record<NonNullable<Options['protocol']>, (options: Opt
 
 export type WithProtocol<T> = T & {
   /** Messages sent after the endpoint has joined. */
-  readonly helloInside: Options['hello'];
-  readonly dismissal: string | null;
+  readonly helloAfterJoin: Options['hello'];
+  readonly disconnectMessage: string | null;
 };
 
 /** Returns the options merged with the protocol's preset. */
 export function withProtocol<T extends Options>(options: T): WithProtocol<T> {
-  if (options.protocol === undefined) return { ...options, helloInside: [], dismissal: null };
-  const known = protocols[options.protocol](options);
-  const { opening, isOpening, subprotocols = [], replies, joinedWhen, failWhen, jsonAfter, dismissal = null } = known;
+  if (options.protocol === undefined) return { ...options, helloAfterJoin: [], disconnectMessage: null };
+  const preset = protocols[options.protocol](options);
+  const { opening, isOpening, subprotocols = [], replies, joinedWhen, failWhen, jsonAfter, disconnectMessage = null } = preset;
   const own = options.hello.filter(isOpening);
   return {
     ...options,
-    dismissal,
+    disconnectMessage,
     joinedWhen: options.joinedWhen ?? joinedWhen,
     failWhen: options.failWhen ?? failWhen,
     jsonAfter: options.jsonAfter ?? jsonAfter,
     url: options.protocol === 'socket.io' ? socketIoUrl(options.url) : options.url,
     hello: own.length > 0 ? own : [opening],
-    helloInside: options.hello.filter((message) => !isOpening(message)),
+    helloAfterJoin: options.hello.filter((message) => !isOpening(message)),
     subprotocols: options.subprotocols.length > 0 ? options.subprotocols : subprotocols,
     replies: [...(options.replies ?? []), ...replies],
   };

@@ -3,45 +3,45 @@
 // on responses. The session ends when its connection closes or its endpoint leaves, and any waiting loops then exit.
 
 import type { Clock, TimerEntry } from '../base/clock.ts';
-import { type JsonPath, jsonText, lookUp } from '../base/json-path.ts';
-import { secretsAmong } from '../base/secrets.ts';
+import { getAtJsonPath, type JsonPath, jsonText } from '../base/json-path.ts';
+import { secretValuesOf } from '../base/secrets.ts';
 import type { Trace } from '../base/trace.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
 import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
 import { drawThinkMs } from '../plan/option-shapes.ts';
-import type { Values } from '../plan/template.ts';
+import type { TemplateValues } from '../plan/template.ts';
 import { UNANSWERED } from '../report/builtin-metrics.ts';
-import type { Audience } from './audience.ts';
-import type { CompiledWebsocket, Message } from './compile.ts';
-import type { Connection } from './connection.ts';
-import { Gaps, type SentIds } from './gaps.ts';
-import type { Incoming, MessageReader } from './incoming.ts';
+import type { DeliveryTracker } from './audience.ts';
+import type { CompiledMessage, CompiledWebsocket } from './compile.ts';
+import type { WebSocketConnection } from './connection.ts';
+import { GapDetector, type MessageIdParser } from './gaps.ts';
+import type { IncomingWebSocketMessage, MessageReader } from './incoming.ts';
 import type { WebsocketSeries } from './metrics.ts';
-import type { SessionOptions } from './options.ts';
+import type { WebSocketSessionOptions } from './options.ts';
 
 /** State shared by all sessions of a group. */
-export interface SessionGroup {
-  readonly options: SessionOptions;
+export interface WebSocketSessionGroup {
+  readonly options: WebSocketSessionOptions;
   readonly compiled: CompiledWebsocket;
   readonly series: WebsocketSeries;
   readonly clock: Clock;
   readonly reader: MessageReader;
-  readonly sentIds: SentIds;
+  readonly idParser: MessageIdParser;
   /** Null unless `delivery.toAll` is set. */
-  readonly audience: Audience | null;
+  readonly deliveries: DeliveryTracker | null;
   readonly trace?: Trace | undefined;
 }
 
 /** The part of an endpoint's context that a WebSocket session needs. */
-export type SessionContext = Pick<
+export type WebSocketSessionContext = Pick<
   EndpointContext,
-  'values' | 'rng' | 'signal' | 'leaving' | 'graceMs' | 'runStartMs' | 'fail' | 'broken' | 'joined' | 'session'
+  'values' | 'rng' | 'signal' | 'leaving' | 'graceMs' | 'runStartMs' | 'fail' | 'reportGeneratorError' | 'joined' | 'session'
 >;
 
-export interface SessionInit {
-  readonly context: SessionContext;
+export interface WebSocketSessionInit {
+  readonly context: WebSocketSessionContext;
   /** Template values in addition to those of the context. */
-  readonly captured: Values;
+  readonly captured: TemplateValues;
   /** Scheduled start of the connection. */
   readonly dueMs: number;
   /** Prefix of this session's message IDs, unique within the run. Null if no message needs an ID. */
@@ -59,35 +59,35 @@ const PENDING_MAX = 1000;
 /** Node clocks never differ by this much, so a timestamp further ahead is not relative to T0. */
 const AHEAD_MS_MAX = 60_000;
 /** The slot of an endpoint that is not registered with the delivery tracker. */
-export const NO_SEAT = -1;
-const NO_VALUES: Values = {};
+export const NO_SLOT = -1;
+const NO_VALUES: TemplateValues = {};
 const NONE_PENDING: ReadonlyMap<number, number> = new Map();
 
-export class Session {
-  readonly #group: SessionGroup;
-  readonly #init: SessionInit;
-  readonly #connection: Connection;
+export class WebSocketSession {
+  readonly #group: WebSocketSessionGroup;
+  readonly #init: WebSocketSessionInit;
+  readonly #connection: WebSocketConnection;
   /** Sent messages that await a response. Created on first use. */
   #pending: Map<number, number> | null = null;
   /** Created with the first message from another endpoint. */
-  #gaps: Gaps | null = null;
+  #gaps: GapDetector | null = null;
   /** Values captured by the `before` requests and by replies. */
-  #captured: Values;
+  #captured: TemplateValues;
   readonly #openMs: number;
   #isJoined = false;
   /** The messages that did not match `joinedWhen`. */
   #beforeJoin: { readonly count: number; readonly last: string } | null = null;
-  #hasToldNoTime = false;
+  #hasReportedNoTime = false;
   #sequence = 0;
   /** Unscheduled messages have their own counter, so that they leave no gaps in the sequence numbers. */
-  #asides = 0;
+  #unscheduledCount = 0;
   #pingDueMs = Number.NaN;
   #nextPing: TimerEntry | null = null;
   /** Arrival time of the last response. */
-  #answeredMs = Number.NEGATIVE_INFINITY;
+  #lastResponseMs = Number.NEGATIVE_INFINITY;
 
   /** The connection opened at `openMs`. */
-  constructor(group: SessionGroup, init: SessionInit, connection: Connection, openMs: number) {
+  constructor(group: WebSocketSessionGroup, init: WebSocketSessionInit, connection: WebSocketConnection, openMs: number) {
     this.#group = group;
     this.#init = init;
     this.#connection = connection;
@@ -104,7 +104,7 @@ export class Session {
     const { series, compiled, options } = this.#group;
     series.connecting.record(this.#openMs - this.#init.dueMs);
     series.sessions.add(1);
-    for (const message of compiled.hello) this.say(message);
+    for (const message of compiled.hello) this.send(message);
     if (compiled.joinedWhen === null) this.#join();
     if (options.ping !== undefined) this.#pingAt(this.#group.clock.nowMs() + options.ping, options.ping);
   }
@@ -122,15 +122,15 @@ export class Session {
     const nowMs = clock.nowMs();
     if (this.#nextPing !== null) clock.cancel(this.#nextPing);
     series.sessionDuration.record(nowMs - this.#openMs);
-    const enoughMs = hasLeft ? Math.min(compiled.roundTrip?.longest.patienceMs() ?? 0, options.roundTrip?.timeout ?? 0) : 0;
+    const enoughMs = hasLeft ? Math.min(compiled.roundTrip?.longest.overdueAfterMs() ?? 0, options.roundTrip?.timeout ?? 0) : 0;
     const waiting = [...(this.#pending ?? NONE_PENDING).values()].filter((sentMs) => nowMs - sentMs >= enoughMs);
     for (const sentMs of waiting) this.#unanswered(nowMs - sentMs);
     this.#pending = null;
     if (!hasLeft) return;
     // If later messages got responses, the target is alive and the earlier ones were lost.
-    for (const sentMs of waiting.filter((each) => each < this.#answeredMs))
+    for (const sentMs of waiting.filter((each) => each < this.#lastResponseMs))
       this.#fail('no-answer', `no reply to a sent message for ${Math.round(nowMs - sentMs)} ms, although later messages got replies`);
-    const silentSinceMs = waiting.find((sentMs) => sentMs >= this.#answeredMs);
+    const silentSinceMs = waiting.find((sentMs) => sentMs >= this.#lastResponseMs);
     if (silentSinceMs !== undefined)
       this.#fail(UNANSWERED, `sent messages had no reply for up to ${Math.round(nowMs - silentSinceMs)} ms, then the endpoint left`);
   }
@@ -141,15 +141,15 @@ export class Session {
     series.answered.add(false);
   }
 
-  say(message: Message): void {
-    const text = this.#asideOf(message, this.#group.clock.nowMs());
+  send(message: CompiledMessage): void {
+    const text = this.#renderUnscheduled(message, this.#group.clock.nowMs());
     if (text !== undefined) this.#transmit(text, message.isBinary);
   }
 
   /** Renders an unscheduled message: a hello, reply or goodbye. */
-  #asideOf(message: Message, dueMs: number): string | undefined {
+  #renderUnscheduled(message: CompiledMessage, dueMs: number): string | undefined {
     if (!message.isNumbered) return this.#textOf(message, this.#captured);
-    const sequence = this.#asides++;
+    const sequence = this.#unscheduledCount++;
     return this.#textOf(message, this.#namesOf(`a${sequence}`, sequence, dueMs));
   }
 
@@ -165,11 +165,11 @@ export class Session {
   }
 
   /** Reports an error and returns undefined if a variable has no value. */
-  #textOf({ template }: Message, local: Values): string | undefined {
+  #textOf({ template }: CompiledMessage, local: TemplateValues): string | undefined {
     if (template.constant !== undefined) return template.constant;
     const { context } = this.#init;
     const text = template.render(context.values, local);
-    if (text === undefined) context.broken('cannot-render', `a variable has no value in ${template.source.slice(0, 100)}`);
+    if (text === undefined) context.reportGeneratorError('cannot-render', `a variable has no value in ${template.source.slice(0, 100)}`);
     return text;
   }
 
@@ -184,13 +184,13 @@ export class Session {
   #join(): void {
     if (this.#isJoined) return;
     this.#isJoined = true;
-    const { compiled, audience, clock } = this.#group;
+    const { compiled, deliveries, clock } = this.#group;
     const { listener, idPrefix } = this.#init;
-    if (audience !== null && listener.seat === NO_SEAT) listener.seat = audience.enter(clock.nowMs());
-    if (idPrefix !== null) audience?.speakAs(listener.seat, idPrefix.slice(0, -1));
+    if (deliveries !== null && listener.seat === NO_SLOT) listener.seat = deliveries.enter(clock.nowMs());
+    if (idPrefix !== null) deliveries?.registerSender(listener.seat, idPrefix.slice(0, -1));
     this.#init.context.joined();
     this.#init.context.session?.('up');
-    for (const message of compiled.helloInside) this.say(message);
+    for (const message of compiled.helloAfterJoin) this.send(message);
     if (compiled.send !== null) void this.#sendLoop(compiled.send);
   }
 
@@ -224,11 +224,11 @@ export class Session {
       text = this.#textOf(send.message, local);
     }
     if (text === undefined) return;
-    if (compiled.roundTrip !== null) this.#expectAnswer(sequence, dueMs);
+    if (compiled.roundTrip !== null) this.#expectResponse(sequence, dueMs);
     this.#transmit(text, send.message.isBinary);
   }
 
-  #expectAnswer(sequence: number, dueMs: number): void {
+  #expectResponse(sequence: number, dueMs: number): void {
     const { clock, options } = this.#group;
     this.#pending ??= new Map();
     this.#pending.set(sequence, dueMs);
@@ -280,7 +280,7 @@ export class Session {
         ? null
         : { count: (this.#beforeJoin?.count ?? 0) + 1, last: message.text.slice(0, EXCERPT_SOURCE_BYTES) };
     if (failWhen?.(message, values, this.#captured)) this.#fail('message', this.#excerpt(message.text));
-    if (roundTrip?.when(message, values, this.#captured)) this.#answered(message, roundTrip.id, atMs);
+    if (roundTrip?.when(message, values, this.#captured)) this.#onResponse(message, roundTrip.id, atMs);
     if (delivery?.when(message, values, this.#captured)) this.#delivered(message, atMs);
   }
 
@@ -292,55 +292,55 @@ export class Session {
   }
 
   #excerpt(text: string): string {
-    return excerpt(text, secretsAmong({ ...this.#init.context.values, ...this.#captured }));
+    return excerpt(text, secretValuesOf({ ...this.#init.context.values, ...this.#captured }));
   }
 
-  #reply(message: Incoming, values: Values): void {
+  #reply(message: IncomingWebSocketMessage, values: TemplateValues): void {
     const { compiled, clock } = this.#group;
     const { context } = this.#init;
-    for (const { when, message: answer, captures, after } of compiled.replies) {
+    for (const { when, message: reply, captures, after } of compiled.replies) {
       if (!when(message, values, this.#captured)) continue;
       if (captures.length > 0) {
         this.#traceCaptures(captures, message);
         const found = captures
-          .map(([name, path]) => [name, lookUp(message.json(), path)] as const)
+          .map(([name, path]) => [name, getAtJsonPath(message.json(), path)] as const)
           .filter(([, value]) => value !== undefined);
         this.#captured = { ...this.#captured, ...Object.fromEntries(found.map(([name, value]) => [name, jsonText(value)])) };
       }
-      if (answer === null) continue;
+      if (reply === null) continue;
       const dueMs = clock.nowMs() + (after === null ? 0 : drawThinkMs(after, context.rng.float));
-      const text = this.#asideOf(answer, dueMs);
+      const text = this.#renderUnscheduled(reply, dueMs);
       if (text === undefined) continue;
       const send = (): void => {
-        if (this.#connection.isOpen) this.#transmit(text, answer.isBinary);
+        if (this.#connection.isOpen) this.#transmit(text, reply.isBinary);
       };
       if (after === null) send();
       else clock.until(dueMs, context.signal).then((how) => how === 'due' && send());
     }
   }
 
-  #traceCaptures(captures: CompiledWebsocket['replies'][number]['captures'], message: Incoming): void {
+  #traceCaptures(captures: CompiledWebsocket['replies'][number]['captures'], message: IncomingWebSocketMessage): void {
     const { trace } = this.#group;
     if (trace === undefined) return;
     for (const [key, path] of captures) {
-      const value = lookUp(message.json(), path);
+      const value = getAtJsonPath(message.json(), path);
       const source = ['$', ...path].join('.');
       trace({ kind: 'capture', name: key.replace(/^captured\./, ''), source, found: value === undefined ? null : jsonText(value) });
     }
   }
 
-  #answered(message: Incoming, id: JsonPath | null, nowMs: number): void {
+  #onResponse(message: IncomingWebSocketMessage, id: JsonPath | null, nowMs: number): void {
     const { series } = this.#group;
     const pending = this.#pending;
     if (pending === null) return;
-    const sequence = id === null ? pending.keys().next().value : this.#ownNumber(lookUp(message.json(), id));
+    const sequence = id === null ? pending.keys().next().value : this.#ownNumber(getAtJsonPath(message.json(), id));
     const dueMs = sequence === undefined ? undefined : pending.get(sequence);
     if (sequence === undefined || dueMs === undefined) return;
     pending.delete(sequence);
-    this.#answeredMs = nowMs;
+    this.#lastResponseMs = nowMs;
     series.rtt.record(nowMs - dueMs);
     series.answered.add(true);
-    this.#group.compiled.roundTrip?.longest.note(nowMs - dueMs, nowMs);
+    this.#group.compiled.roundTrip?.longest.record(nowMs - dueMs, nowMs);
   }
 
   /** Returns the sequence number if the ID belongs to a message of this session. */
@@ -350,30 +350,30 @@ export class Session {
     return idPrefix !== null && text.startsWith(idPrefix) ? Number(text.slice(idPrefix.length)) : undefined;
   }
 
-  #delivered(message: Incoming, nowMs: number): void {
-    const { compiled, series, sentIds, audience } = this.#group;
+  #delivered(message: IncomingWebSocketMessage, nowMs: number): void {
+    const { compiled, series, idParser, deliveries } = this.#group;
     const { context, idPrefix, listener } = this.#init;
     const { delivery } = compiled;
     if (delivery === null) return;
-    const id = delivery.id === null ? undefined : lookUp(message.json(), delivery.id);
+    const id = delivery.id === null ? undefined : getAtJsonPath(message.json(), delivery.id);
     const idText = id === undefined ? '' : jsonText(id);
     if (idPrefix !== null && idText.startsWith(idPrefix)) return;
-    const sentMs = context.runStartMs + Number(lookUp(message.json(), delivery.sentAt) ?? Number.NaN);
+    const sentMs = context.runStartMs + Number(getAtJsonPath(message.json(), delivery.sentAt) ?? Number.NaN);
     // Without `toAll`, `when` may be a loose condition that also matches messages without a timestamp.
-    if (!Number.isFinite(sentMs) && audience === null) return;
-    if (!Number.isFinite(sentMs) || sentMs > nowMs + AHEAD_MS_MAX) return this.#tellNoTime(message);
-    if (audience !== null && (listener.seat === NO_SEAT || !audience.isOwed(listener.seat, sentMs))) return;
+    if (!Number.isFinite(sentMs) && deliveries === null) return;
+    if (!Number.isFinite(sentMs) || sentMs > nowMs + AHEAD_MS_MAX) return this.#reportNoTime(message);
+    if (deliveries !== null && (listener.seat === NO_SLOT || !deliveries.isExpected(listener.seat, sentMs))) return;
     // Clocks on different machines differ by the error of the swarm time estimate, so a fast delivery can appear negative.
     series.delivery.record(Math.max(0, nowMs - sentMs));
     if (idText === '') return;
-    audience?.hear(listener.seat, idText, sentMs, nowMs);
-    this.#gaps ??= new Gaps(sentIds, series.deliveryRatio);
-    this.#gaps.note(idText);
+    deliveries?.recordDelivery(listener.seat, idText, sentMs, nowMs);
+    this.#gaps ??= new GapDetector(idParser, series.deliveryRatio);
+    this.#gaps.record(idText);
   }
 
-  #tellNoTime({ text }: Incoming): void {
-    if (this.#hasToldNoTime) return;
-    this.#hasToldNoTime = true;
+  #reportNoTime({ text }: IncomingWebSocketMessage): void {
+    if (this.#hasReportedNoTime) return;
+    this.#hasReportedNoTime = true;
     this.#fail('no-time', `delivery.sentAt did not find a \${message.sentAtMs} of this run in ${this.#excerpt(text)}`);
   }
 

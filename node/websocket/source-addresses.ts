@@ -65,31 +65,31 @@ export class SourceAddresses {
   take(): number {
     if (this.#isFull.every(Boolean)) return -1;
     for (;;) {
-      const place = this.#used.findIndex((used, index) => used < this.#portsEach && !this.#isFull[index]);
-      if (place >= 0) {
-        this.#used[place] = (this.#used[place] as number) + 1;
-        return place;
+      const slot = this.#used.findIndex((used, index) => used < this.#portsEach && !this.#isFull[index]);
+      if (slot >= 0) {
+        this.#used[slot] = (this.#used[slot] as number) + 1;
+        return slot;
       }
       this.#portsEach += PORTS_EACH;
     }
   }
 
-  at(place: number): string | null {
-    return this.#addresses[place] ?? null;
+  at(slot: number): string | null {
+    return this.#addresses[slot] ?? null;
   }
 
   /** Marks an address as having no free ports. */
-  noteFull(place: number): void {
-    this.#isFull[place] = true;
+  markExhausted(slot: number): void {
+    this.#isFull[slot] = true;
   }
 
   /** Clears the marks, because other processes release ports without notice. */
-  forgetFull(): void {
+  clearExhausted(): void {
     this.#isFull.fill(false);
   }
 
-  release(place: number): void {
-    this.#used[place] = (this.#used[place] as number) - 1;
-    this.#isFull[place] = false;
+  release(slot: number): void {
+    this.#used[slot] = (this.#used[slot] as number) - 1;
+    this.#isFull[slot] = false;
   }
 }

@@ -2,28 +2,32 @@
 
 import type { Clock } from '../base/clock.ts';
 import type { Trace } from '../base/trace.ts';
-import type { Link } from '../http/link.ts';
+import type { ConnectionSettings } from '../http/link.ts';
 import type { Recorder } from '../report/stats-types.ts';
-import { Audience } from './audience.ts';
+import { DeliveryTracker } from './audience.ts';
 import { compileWebsocket } from './compile.ts';
-import { carrierFor, connectBy } from './connect.ts';
-import { SentIds } from './gaps.ts';
+import { clientKindFor, connectorFor } from './connect.ts';
+import { MessageIdParser } from './gaps.ts';
 import { MessageReader } from './incoming.ts';
 import { createWebsocketSeries } from './metrics.ts';
-import type { ConnectionOptions, ReconnectOptions, SessionOptions } from './options.ts';
-import type { StayingGroup } from './staying.ts';
+import type { ReconnectOptions, WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+import type { SocketGroup } from './staying.ts';
 
-export type StayingOptions = ConnectionOptions & SessionOptions & { readonly reconnect?: ReconnectOptions | undefined };
+export type ReconnectingSocketOptions = WebSocketConnectionOptions &
+  WebSocketSessionOptions & { readonly reconnect?: ReconnectOptions | undefined };
 
-export interface StayingGroupInit {
+export interface SocketGroupInit {
   readonly recorder: Recorder;
   readonly clock: Clock;
-  readonly link: Link;
+  readonly link: ConnectionSettings;
   readonly trace?: Trace | undefined;
   readonly admitTarget: (url: string) => void;
 }
 
-export function createStayingGroup(options: StayingOptions, { recorder, clock, link, admitTarget, trace }: StayingGroupInit): StayingGroup {
+export function createSocketGroup(
+  options: ReconnectingSocketOptions,
+  { recorder, clock, link, admitTarget, trace }: SocketGroupInit,
+): SocketGroup {
   const compiled = compileWebsocket(options);
   const series = createWebsocketSeries(recorder);
   return {
@@ -31,11 +35,11 @@ export function createStayingGroup(options: StayingOptions, { recorder, clock, l
     reconnect: options.reconnect,
     compiled,
     series,
-    audience: options.delivery?.toAll === true ? new Audience(series) : null,
+    deliveries: options.delivery?.toAll === true ? new DeliveryTracker(series) : null,
     clock,
     reader: new MessageReader(compiled.jsonAfter),
-    sentIds: new SentIds(),
-    connect: connectBy(carrierFor(options), { options, link, subprotocols: compiled.subprotocols, clock, trace }),
+    idParser: new MessageIdParser(),
+    connect: connectorFor(clientKindFor(options), { options, link, subprotocols: compiled.subprotocols, clock, trace }),
     admitTarget,
     trace,
   };

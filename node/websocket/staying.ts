@@ -3,50 +3,50 @@
 
 import type { TimerEntry } from '../base/clock.ts';
 import { type CookieJar, createCookieJar } from '../http/cookies.ts';
-import type { Values } from '../plan/template.ts';
+import type { TemplateValues } from '../plan/template.ts';
 import type { ReconnectOptions } from './options.ts';
 import { reconnectWaitMs } from './reconnect.ts';
-import { NO_SEAT, type SessionContext } from './session.ts';
-import { Visit, type VisitEnd, type VisitGroup, type VisitHost } from './visit.ts';
+import { NO_SLOT, type WebSocketSessionContext } from './session.ts';
+import { ConnectionAttempt, type ConnectionAttemptEnd, type ConnectionAttemptGroup, type ConnectionAttemptOwner } from './visit.ts';
 
-export interface StayingGroup extends VisitGroup {
+export interface SocketGroup extends ConnectionAttemptGroup {
   /** Undefined if endpoints do not reconnect. */
   readonly reconnect: ReconnectOptions | undefined;
 }
 
-export interface StayingInit {
-  readonly context: SessionContext;
+export interface ReconnectingSocketInit {
+  readonly context: WebSocketSessionContext;
   /** Values captured by the `before` requests. */
-  readonly captured: Values;
+  readonly captured: TemplateValues;
   readonly cookies: CookieJar | null;
   /** Returns the prefix of message IDs, which is unique within the run. */
   readonly idPrefix: () => string;
   /** Called once when the socket has ended for good. The argument is true if the endpoint did not end it voluntarily. */
-  readonly onOver: (isThrownOut: boolean) => void;
+  readonly onOver: (isDisconnected: boolean) => void;
 }
 
 /** A class that uses callbacks instead of promises, because a worker holds tens of thousands of idle instances. */
-export class Staying implements VisitHost {
-  readonly #group: StayingGroup;
-  readonly #init: StayingInit;
+export class ReconnectingSocket implements ConnectionAttemptOwner {
+  readonly #group: SocketGroup;
+  readonly #init: ReconnectingSocketInit;
   #cookies: CookieJar | null;
-  #visit: Visit | null = null;
-  #visits = 0;
+  #attempt: ConnectionAttempt | null = null;
+  #attemptCount = 0;
   /** Number of consecutive lost or rejected connections. */
   #lost = 0;
   /** Timer of the next connection attempt. */
   #next: TimerEntry | null = null;
   /** The slot in the group's delivery tracker. It is taken on the first join and kept across reconnections. */
-  seat = NO_SEAT;
+  seat = NO_SLOT;
 
-  constructor(group: StayingGroup, init: StayingInit) {
+  constructor(group: SocketGroup, init: ReconnectingSocketInit) {
     this.#group = group;
     this.#init = init;
     this.#cookies = init.cookies;
   }
 
   get hasBegun(): boolean {
-    return this.#visit !== null;
+    return this.#attempt !== null;
   }
 
   connectAt(dueMs: number): void {
@@ -61,29 +61,29 @@ export class Staying implements VisitHost {
 
   /** Call this when the endpoint is asked to leave. */
   leave(): void {
-    this.leaveAudience();
-    if (this.#next === null) return this.#visit?.leave();
+    this.stopListening();
+    if (this.#next === null) return this.#attempt?.leave();
     this.#group.clock.cancel(this.#next);
     this.#next = null;
     this.#init.onOver(false);
   }
 
   cut(): void {
-    this.#visit?.cut();
+    this.#attempt?.cut();
   }
 
   /** Stops expecting messages. Call this if the endpoint's session ends without leave(). */
-  leaveAudience(): void {
-    if (this.seat !== NO_SEAT) this.#group.audience?.leave(this.seat, this.#group.clock.nowMs());
-    this.seat = NO_SEAT;
+  stopListening(): void {
+    if (this.seat !== NO_SLOT) this.#group.deliveries?.leave(this.seat, this.#group.clock.nowMs());
+    this.seat = NO_SLOT;
   }
 
   #connect(dueMs: number): void {
     const { context, captured, idPrefix } = this.#init;
     const cookies = this.#cookies;
-    const prefix = this.#group.compiled.needsIds ? `${idPrefix()}${this.#visits++}.` : null;
-    this.#visit = new Visit(this.#group, { context, captured, cookies, dueMs, idPrefix: prefix, listener: this }, this);
-    this.#visit.begin();
+    const prefix = this.#group.compiled.needsIds ? `${idPrefix()}${this.#attemptCount++}.` : null;
+    this.#attempt = new ConnectionAttempt(this.#group, { context, captured, cookies, dueMs, idPrefix: prefix, listener: this }, this);
+    this.#attempt.begin();
   }
 
   cookieJar(): CookieJar | null {
@@ -91,17 +91,17 @@ export class Staying implements VisitHost {
     return this.#cookies;
   }
 
-  visitEnded(end: VisitEnd): void {
+  onAttemptEnd(end: ConnectionAttemptEnd): void {
     const { reconnect, clock } = this.#group;
     const { context, onOver } = this.#init;
     if (end === 'left' || end === 'over') {
-      this.leaveAudience();
+      this.stopListening();
       return onOver(false);
     }
     context.session?.('lost');
-    if (reconnect?.resets === true && this.#visit?.hasOpened) this.#lost = 0;
+    if (reconnect?.resets === true && this.#attempt?.hasOpened) this.#lost = 0;
     if (reconnect === undefined || this.#lost >= reconnect.attempts) return onOver(context.leaving === null);
     const waitMs = reconnectWaitMs(reconnect, this.#lost++, context.rng.float);
-    this.connectAt(clock.nowMs() + Math.max(waitMs, this.#visit?.retryAfterMs ?? 0));
+    this.connectAt(clock.nowMs() + Math.max(waitMs, this.#attempt?.retryAfterMs ?? 0));
   }
 }

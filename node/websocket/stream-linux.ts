@@ -5,7 +5,7 @@
 
 import type { Clock, TimerEntry } from '../base/clock.ts';
 import { type Arena, createArena, writePointer } from '../media/arena.ts';
-import { createStamps, type Stamps } from '../media/kernel-stamps.ts';
+import { createKernelTimestamps, type KernelTimestamps } from '../media/kernel-stamps.ts';
 import type { LinuxCalls, PollHandle } from '../media/udp-linux-calls.ts';
 import { socketError } from '../media/udp-linux-calls.ts';
 import {
@@ -31,17 +31,17 @@ import {
   SHUT_WR,
   TIMESTAMP_CMSG_WORD,
 } from '../media/udp-linux-layout.ts';
-import { Dialler, type Way } from './dial-linux.ts';
-import { HostAddresses } from './host-addresses.ts';
-import type { Stream, StreamInit, StreamListener, Streams } from './stream.ts';
+import { type DialedSocket, LinuxDialer } from './dial-linux.ts';
+import { DnsCache } from './host-addresses.ts';
+import type { ByteStream, ByteStreamFactory, ByteStreamInit, ByteStreamListener } from './stream.ts';
 
 /** Events per epoll call, and per turn of the loop. A turn is about 10 ms of work before yielding. */
 const EVENTS = 256;
-const EVENTS_A_TURN = 2_048;
+const EVENTS_PER_TURN = 2_048;
 /** Sleep between polls, which is also the maximum delay of a reply to the target. */
-export const REST_MS = 20;
+export const POLL_INTERVAL_MS = 20;
 /** A shorter sleep while connections are opening. */
-const REST_MS_OPENING = 2;
+const POLL_INTERVAL_MS_OPENING = 2;
 const BUFFER_BYTES = 65_536;
 
 const EVENTS_AT = 0;
@@ -53,11 +53,11 @@ const CONTROL_AT = IOVEC_AT + IOVEC_BYTES;
 const IN_AT = CONTROL_AT + CONTROL_BYTES;
 const OUT_AT = IN_AT + BUFFER_BYTES;
 
-class LinuxStream implements Stream {
-  readonly listener: StreamListener;
+class LinuxStream implements ByteStream {
+  readonly listener: ByteStreamListener;
   readonly #streams: LinuxStreams;
   /** Null before the socket is created and after it is closed. */
-  way: Way | null = null;
+  socket: DialedSocket | null = null;
   isConnected = false;
   /** True until the first bytes are received. */
   isOpening = true;
@@ -65,7 +65,7 @@ class LinuxStream implements Stream {
   /** Outgoing data that the kernel has not accepted yet. */
   waiting: Buffer | null = null;
 
-  constructor(streams: LinuxStreams, listener: StreamListener) {
+  constructor(streams: LinuxStreams, listener: ByteStreamListener) {
     this.#streams = streams;
     this.listener = listener;
   }
@@ -83,15 +83,15 @@ class LinuxStream implements Stream {
   }
 }
 
-export class LinuxStreams implements Streams {
+export class LinuxStreams implements ByteStreamFactory {
   readonly #calls: LinuxCalls;
   readonly #clock: Clock;
   readonly #isPrompt: boolean;
   readonly #arena: Arena;
   readonly #buffer: Buffer;
-  readonly #stamps: Stamps;
-  readonly #hosts: HostAddresses;
-  readonly #dialler: Dialler;
+  readonly #stamps: KernelTimestamps;
+  readonly #hosts: DnsCache;
+  readonly #dialer: LinuxDialer;
   /** Indexed by file descriptor. */
   readonly #streams: (LinuxStream | undefined)[] = [];
   #openCount = 0;
@@ -109,9 +109,9 @@ export class LinuxStreams implements Streams {
     this.#isPrompt = pace === 'prompt';
     this.#arena = createArena(calls, OUT_AT + BUFFER_BYTES);
     this.#buffer = Buffer.from(this.#arena.bytes.buffer);
-    this.#stamps = createStamps(calls, clock.nowMs);
-    this.#hosts = new HostAddresses(clock.nowMs);
-    this.#dialler = new Dialler(calls);
+    this.#stamps = createKernelTimestamps(calls, clock.nowMs);
+    this.#hosts = new DnsCache(clock.nowMs);
+    this.#dialer = new LinuxDialer(calls);
     const { words } = this.#arena;
     writePointer(words, HEADER_AT / 4 + MSG_IOV, this.#arena.addressOf(IOVEC_AT));
     words[HEADER_AT / 4 + MSG_IOVLEN] = 1;
@@ -120,11 +120,11 @@ export class LinuxStreams implements Streams {
     words[IOVEC_AT / 4 + IOV_LEN] = BUFFER_BYTES;
   }
 
-  open({ host, port, first }: StreamInit, listener: StreamListener): Stream {
+  open({ host, port, first }: ByteStreamInit, listener: ByteStreamListener): ByteStream {
     const stream = new LinuxStream(this, listener);
     stream.waiting = first;
     this.#openingCount++;
-    this.#hosts.find(host, (addresses, error) => {
+    this.#hosts.resolve(host, (addresses, error) => {
       if (stream.isOver) return;
       if (error === null) this.#dial(stream, addresses, port);
       else this.#failLater(stream, error);
@@ -135,21 +135,21 @@ export class LinuxStreams implements Streams {
   /** Tries the addresses in turn, because a name may resolve to some on which nothing is listening. */
   #dial(stream: LinuxStream, addresses: readonly string[], port: number): void {
     const [address = '', ...others] = addresses;
-    const way = this.#dialler.dial(address, port, others);
-    if (way instanceof Error) {
-      if (others.length === 0) this.#failLater(stream, way);
+    const socket = this.#dialer.dial(address, port, others);
+    if (socket instanceof Error) {
+      if (others.length === 0) this.#failLater(stream, socket);
       else this.#dial(stream, others, port);
       return;
     }
-    stream.way = way;
-    this.#streams[way.fd] = stream;
+    stream.socket = socket;
+    this.#streams[socket.fd] = stream;
     this.#openCount++;
     if (this.#epollFd < 0) this.#epollFd = this.#calls.epollCreate(EPOLL_CLOEXEC);
     // A connection to the same machine is established immediately.
-    if (this.#dialler.isConnected(way.fd)) this.#connected(stream);
+    if (this.#dialer.isConnected(socket.fd)) this.#connected(stream);
     this.#listen(stream, EPOLL_CTL_ADD);
     if (this.#isPrompt) this.#watch(true);
-    else this.#wakeIn(REST_MS_OPENING);
+    else this.#wakeIn(POLL_INTERVAL_MS_OPENING);
   }
 
   #failLater(stream: LinuxStream, error: Error): void {
@@ -162,11 +162,11 @@ export class LinuxStreams implements Streams {
     stream.listener.onEnd(error);
   }
 
-  #listen({ way, waiting }: LinuxStream, operation: number): void {
-    if (way === null) return;
+  #listen({ socket, waiting }: LinuxStream, operation: number): void {
+    if (socket === null) return;
     this.#arena.view.setUint32(WANTED_AT, waiting === null ? EPOLLIN : EPOLLIN | EPOLLOUT, true);
-    this.#arena.view.setInt32(WANTED_AT + EPOLL_DATA_BYTE, way.fd, true);
-    this.#calls.epollCtl(this.#epollFd, operation, way.fd, this.#arena.addressOf(WANTED_AT));
+    this.#arena.view.setInt32(WANTED_AT + EPOLL_DATA_BYTE, socket.fd, true);
+    this.#calls.epollCtl(this.#epollFd, operation, socket.fd, this.#arena.addressOf(WANTED_AT));
   }
 
   #connected(stream: LinuxStream): void {
@@ -185,18 +185,18 @@ export class LinuxStreams implements Streams {
 
   /** Send errors are reported by the next read. */
   #flush(stream: LinuxStream): void {
-    const { way } = stream;
-    while (way !== null && stream.waiting !== null) {
+    const { socket } = stream;
+    while (socket !== null && stream.waiting !== null) {
       const length = stream.waiting.copy(this.#buffer, OUT_AT, 0, BUFFER_BYTES);
-      const sent = this.#calls.send(way.fd, this.#arena.addressOf(OUT_AT), length, MSG_DONTWAIT | MSG_NOSIGNAL);
+      const sent = this.#calls.send(socket.fd, this.#arena.addressOf(OUT_AT), length, MSG_DONTWAIT | MSG_NOSIGNAL);
       if (sent < 0) return;
       stream.waiting = sent === stream.waiting.length ? null : stream.waiting.subarray(sent);
     }
   }
 
-  finish({ way, waiting }: LinuxStream): void {
+  finish({ socket, waiting }: LinuxStream): void {
     // Data that the kernel has not accepted yet is lost, because the target is not reading.
-    if (way !== null && waiting === null) this.#calls.shutdown(way.fd, SHUT_WR);
+    if (socket !== null && waiting === null) this.#calls.shutdown(socket.fd, SHUT_WR);
   }
 
   close(stream: LinuxStream): void {
@@ -204,19 +204,19 @@ export class LinuxStreams implements Streams {
     stream.isOver = true;
     stream.waiting = null;
     if (stream.isOpening) this.#openingCount--;
-    if (stream.way !== null) this.#closeWay(stream, stream.way);
-    if (this.#openCount === 0) this.#rest();
+    if (stream.socket !== null) this.#closeSocket(stream, stream.socket);
+    if (this.#openCount === 0) this.#releaseEpoll();
   }
 
-  #closeWay(stream: LinuxStream, way: Way): void {
-    stream.way = null;
-    this.#streams[way.fd] = undefined;
-    this.#dialler.hangUp(way);
+  #closeSocket(stream: LinuxStream, socket: DialedSocket): void {
+    stream.socket = null;
+    this.#streams[socket.fd] = undefined;
+    this.#dialer.close(socket);
     this.#openCount--;
   }
 
   /** Releases the epoll instance when no connection is open, so that the process can exit. */
-  #rest(): void {
+  #releaseEpoll(): void {
     if (this.#epollFd < 0) return;
     this.#handle?.close();
     this.#handle = null;
@@ -233,10 +233,10 @@ export class LinuxStreams implements Streams {
     this.#next = null;
     this.#hasMore = false;
     let events = 0;
-    for (let ready = EVENTS; ready === EVENTS && events < EVENTS_A_TURN; events += ready) ready = this.#serve();
+    for (let ready = EVENTS; ready === EVENTS && events < EVENTS_PER_TURN; events += ready) ready = this.#serve();
     if (this.#openCount === 0) return;
-    if (events >= EVENTS_A_TURN || this.#hasMore) this.#wakeIn(0);
-    else if (events > 0) this.#wakeIn(this.#openingCount > 0 ? REST_MS_OPENING : REST_MS);
+    if (events >= EVENTS_PER_TURN || this.#hasMore) this.#wakeIn(0);
+    else if (events > 0) this.#wakeIn(this.#openingCount > 0 ? POLL_INTERVAL_MS_OPENING : POLL_INTERVAL_MS);
     else this.#watch(true);
   };
 
@@ -266,12 +266,12 @@ export class LinuxStreams implements Streams {
     this.#stamps.begin();
     for (let at = EVENTS_AT; at < EVENTS_AT + ready * EPOLL_EVENT_BYTES; at += EPOLL_EVENT_BYTES) {
       const stream = this.#streams[view.getInt32(at + EPOLL_DATA_BYTE, true)];
-      if (stream !== undefined) this.#happened(stream, view.getUint32(at, true));
+      if (stream !== undefined) this.#handleEvents(stream, view.getUint32(at, true));
     }
     return ready;
   }
 
-  #happened(stream: LinuxStream, events: number): void {
+  #handleEvents(stream: LinuxStream, events: number): void {
     if (stream.waiting !== null && (events & EPOLLOUT) !== 0 && (events & (EPOLLERR | EPOLLHUP)) === 0) {
       this.#connected(stream);
       if (stream.waiting === null) this.#listen(stream, EPOLL_CTL_MOD);
@@ -280,12 +280,12 @@ export class LinuxStreams implements Streams {
   }
 
   #read(stream: LinuxStream): void {
-    const { way } = stream;
-    if (way === null) return;
+    const { socket } = stream;
+    if (socket === null) return;
     const { words } = this.#arena;
     words[HEADER_AT / 4 + MSG_CONTROLLEN] = CONTROL_BYTES;
-    const length = this.#calls.recvmsg(way.fd, this.#arena.addressOf(HEADER_AT), MSG_DONTWAIT);
-    if (length < 0) return this.#readFailed(stream, way);
+    const length = this.#calls.recvmsg(socket.fd, this.#arena.addressOf(HEADER_AT), MSG_DONTWAIT);
+    if (length < 0) return this.#readFailed(stream, socket);
     if (length === 0) return this.#fail(stream, null);
     if (length === BUFFER_BYTES) this.#hasMore = true;
     if (stream.isOpening) {
@@ -296,12 +296,12 @@ export class LinuxStreams implements Streams {
     stream.listener.onBytes(this.#buffer.subarray(IN_AT, IN_AT + length), atMs);
   }
 
-  #readFailed(stream: LinuxStream, way: Way): void {
-    const { address, port, others } = way;
+  #readFailed(stream: LinuxStream, socket: DialedSocket): void {
+    const { address, port, fallbackAddresses } = socket;
     const error = socketError(this.#calls, stream.isConnected ? 'read' : 'connect', address, port) as Error & { code?: string };
     if (error.code === 'EAGAIN' || error.code === 'EINTR') return;
-    if (stream.isConnected || others.length === 0) return this.#fail(stream, error);
-    this.#closeWay(stream, way);
-    this.#dial(stream, others, port);
+    if (stream.isConnected || fallbackAddresses.length === 0) return this.#fail(stream, error);
+    this.#closeSocket(stream, socket);
+    this.#dial(stream, fallbackAddresses, port);
   }
 }

@@ -5,72 +5,72 @@
 
 import { connect as connectPlainly, Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectSafely } from 'node:tls';
-import { safelyTo } from '../http/dial.ts';
-import type { Dialler } from './dial-linux.ts';
-import type { Stream, StreamInit, StreamListener, Streams } from './stream.ts';
+import { tlsOptionsFor } from '../http/dial.ts';
+import type { LinuxDialer } from './dial-linux.ts';
+import type { ByteStream, ByteStreamFactory, ByteStreamInit, ByteStreamListener } from './stream.ts';
 
 const BUFFER_BYTES = 65_536;
 
 /** For a name with several addresses, `errors` has one entry per address. */
 type ConnectError = Error & { readonly code?: string; readonly address?: string; readonly errors?: readonly ConnectError[] };
 
-export class NodeStreams implements Streams {
+export class NodeStreams implements ByteStreamFactory {
   readonly #nowMs: () => number;
-  readonly #dialler: Dialler | null;
+  readonly #dialer: LinuxDialer | null;
   readonly #buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
 
-  constructor(nowMs: () => number, dialler: Dialler | null) {
+  constructor(nowMs: () => number, dialer: LinuxDialer | null) {
     this.#nowMs = nowMs;
-    this.#dialler = dialler;
+    this.#dialer = dialer;
   }
 
-  open(init: StreamInit, listener: StreamListener): Stream {
+  open(init: ByteStreamInit, listener: ByteStreamListener): ByteStream {
     const { host, port, link, first } = init;
     const stream = new NodeStream(listener);
     const callback = (length: number, buffer: Uint8Array): boolean => {
       stream.take(buffer as Buffer, length, this.#nowMs());
       return true;
     };
-    const place = { host, port, onread: { buffer: this.#buffer, callback } };
+    const address = { host, port, onread: { buffer: this.#buffer, callback } };
     if (link === null) {
-      stream.begin(connectPlainly(place), 'connect', first);
+      stream.begin(connectPlainly(address), 'connect', first);
       return stream;
     }
-    const safely = { host, ...safelyTo(link, host), ALPNProtocols: ['http/1.1'] };
-    const socket = connectSafely({ ...place, ...safely });
+    const tlsOptions = { host, ...tlsOptionsFor(link, host), ALPNProtocols: ['http/1.1'] };
+    const socket = connectSafely({ ...address, ...tlsOptions });
     stream.begin(socket, 'secureConnect', first);
     socket.on('error', (error: ConnectError) => {
       // Use the last match: a machine without IPv6 reports the same error for an IPv6 address, which is tried first.
       const address = (error.errors ?? [error]).findLast(({ code }) => code === 'EADDRNOTAVAIL')?.address;
-      if (address !== undefined) void this.#openFromAnother(stream, { ...init, host: address }, safely);
+      if (address !== undefined) void this.#openFromAnother(stream, { ...init, host: address }, tlsOptions);
     });
     return stream;
   }
 
   /** `host` is an IP literal. */
-  async #openFromAnother(stream: NodeStream, { host, port, first }: StreamInit, safely: ConnectionOptions): Promise<void> {
-    if (this.#dialler === null) return;
-    stream.forgetSocket();
-    await this.#dialler.findSources(host, port);
+  async #openFromAnother(stream: NodeStream, { host, port, first }: ByteStreamInit, tlsOptions: ConnectionOptions): Promise<void> {
+    if (this.#dialer === null) return;
+    stream.detachSocket();
+    await this.#dialer.findSources(host, port);
     if (stream.isOver) return;
-    const way = this.#dialler.dial(host, port, []);
-    if (way instanceof Error) return stream.end();
+    const dialed = this.#dialer.dial(host, port, []);
+    if (dialed instanceof Error) return stream.end();
     // Node owns the descriptor from here on. It cannot use the shared buffer for TLS over an existing socket.
-    const socket = connectSafely({ ...safely, socket: new Socket({ fd: way.fd }) });
-    socket.once('close', () => way.sources.release(way.source));
+    const socket = connectSafely({ ...tlsOptions, socket: new Socket({ fd: dialed.fd }) });
+    socket.once('close', () => dialed.sources.release(dialed.source));
     socket.on('data', (bytes: Buffer) => stream.take(bytes, bytes.length, this.#nowMs()));
     stream.begin(socket, 'secureConnect', first);
   }
 }
 
-class NodeStream implements Stream {
-  readonly #listener: StreamListener;
+class NodeStream implements ByteStream {
+  readonly #listener: ByteStreamListener;
   #socket: Socket | null = null;
   #error: Error | null = null;
   #isOver = false;
   isConnected = false;
 
-  constructor(listener: StreamListener) {
+  constructor(listener: ByteStreamListener) {
     this.#listener = listener;
   }
 
@@ -96,7 +96,7 @@ class NodeStream implements Stream {
   }
 
   /** Detaches the socket, so that its close does not end the stream before the replacement is opened. */
-  forgetSocket(): void {
+  detachSocket(): void {
     this.#socket = null;
   }
 

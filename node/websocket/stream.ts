@@ -2,26 +2,26 @@
 // two implementations: direct system calls (stream-linux.ts), and Node's sockets with one shared buffer
 // (stream-node.ts).
 
-import type { Link } from '../http/link.ts';
+import type { ConnectionSettings } from '../http/link.ts';
 
-export interface StreamInit {
+export interface ByteStreamInit {
   readonly host: string;
   readonly port: number;
   /** TLS settings, or null for plain TCP. */
-  readonly link: Link | null;
+  readonly link: ConnectionSettings | null;
   /** Sent as soon as the connection is established. */
   readonly first: Buffer;
 }
 
 /** No callback is called synchronously from open(), or after destroy(). */
-export interface StreamListener {
+export interface ByteStreamListener {
   /** `bytes` is valid only during the call. `atMs` is the best available estimate of their arrival time. */
   readonly onBytes: (bytes: Buffer, atMs: number) => void;
   /** Called once, as the last callback. The error is null if the peer closed the connection. */
   readonly onEnd: (error: (Error & { code?: string }) | null) => void;
 }
 
-export interface Stream {
+export interface ByteStream {
   readonly isConnected: boolean;
   /** Bytes written that the network has not accepted yet. */
   readonly bufferedBytes: number;
@@ -31,6 +31,6 @@ export interface Stream {
   readonly destroy: () => void;
 }
 
-export interface Streams {
-  readonly open: (init: StreamInit, listener: StreamListener) => Stream;
+export interface ByteStreamFactory {
+  readonly open: (init: ByteStreamInit, listener: ByteStreamListener) => ByteStream;
 }

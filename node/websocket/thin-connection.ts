@@ -5,44 +5,44 @@
 import { randomBytes } from 'node:crypto';
 import type { TimerEntry } from '../base/clock.ts';
 import { EXCERPT_SOURCE_BYTES } from '../http/excerpt.ts';
-import { type UpgradeAnswer, upgradeAnswer } from '../wire/http1.ts';
+import { parseUpgradeResponse, type UpgradeResponse } from '../wire/http1.ts';
 import {
-  type Breach,
   CLOSE,
   clientFrame,
   closePayload,
+  type FrameParserState,
   type FrameSink,
-  isBreach,
+  type FrameViolation,
+  isFrameViolation,
   OPCODE,
-  type Room,
+  type ReassemblyBudget,
   readFrames,
-  type Unfinished,
 } from '../wire/websocket.ts';
 import {
-  brokenProtocol,
   CLOSED_EARLY,
-  type Closed,
-  type Connection,
-  type ConnectionGroup,
-  type ConnectionInit,
-  type ConnectionListener,
+  type ConnectFailure,
   closedByTarget,
-  lateRefusal,
-  networkRefusal,
-  type Pending,
+  messageTooLarge,
+  networkFailure,
+  type PendingHandshake,
   pendingAt,
-  REFUSAL_BODY_MS_MAX,
-  type Refusal,
-  statusRefusal,
-  tooLarge,
+  protocolErrorClose,
+  REJECTION_BODY_MS_MAX,
+  statusFailure,
+  timeoutFailure,
+  type WebSocketClose,
+  type WebSocketConnection,
+  type WebSocketConnectionGroup,
+  type WebSocketConnectionInit,
+  type WebSocketListener,
 } from './connection.ts';
-import { refusalOf, refusedHandshake, upgradeTo } from './handshake.ts';
-import type { Stream, StreamListener, Streams } from './stream.ts';
+import { parseRejectedHandshake, upgradeRequestFor, validateUpgradeResponse } from './handshake.ts';
+import type { ByteStream, ByteStreamFactory, ByteStreamListener } from './stream.ts';
 
-export interface ThinGroup extends ConnectionGroup {
-  readonly streamsFor: (isSecure: boolean) => Streams;
+export interface ThinConnectionGroup extends WebSocketConnectionGroup {
+  readonly streamsFor: (isSecure: boolean) => ByteStreamFactory;
   /** The worker's memory budget for incomplete messages, which limits what a hostile target can make it buffer. */
-  readonly room: Room;
+  readonly room: ReassemblyBudget;
 }
 
 /** Time that the target has to close the TCP connection after the closing handshake (RFC 6455, 7.1.1). */
@@ -50,53 +50,55 @@ const CLOSE_MS_MAX = 2_000;
 
 /** State that is kept until the response to the upgrade request has arrived. */
 interface Opening {
-  readonly init: ConnectionInit;
+  readonly init: WebSocketConnectionInit;
   readonly accept: string;
   /** Set if the handshake was rejected and the response body is still awaited. */
-  refusal: Refusal | null;
+  refusal: ConnectFailure | null;
   /** The part of the response received so far. */
   head: Buffer;
 }
 
-export class ThinConnection implements Connection, StreamListener, FrameSink {
-  readonly #group: ThinGroup;
-  readonly #listener: ConnectionListener;
+export class ThinConnection implements WebSocketConnection, ByteStreamListener, FrameSink {
+  readonly #group: ThinConnectionGroup;
+  readonly #listener: WebSocketListener;
   readonly #host: string;
-  readonly #stream: Stream;
+  readonly #stream: ByteStream;
   #opening: Opening | null;
-  #unfinished: Unfinished | null = null;
+  #unfinished: FrameParserState | null = null;
   /** Arrival time of the bytes being parsed. */
   #atMs = 0;
-  #hasSaidClose = false;
+  #hasSentClose = false;
   /** The close to report once the target has closed the TCP connection. */
-  #farewell: Closed | null = null;
-  #limit: TimerEntry | null = null;
+  #pendingClose: WebSocketClose | null = null;
+  #timer: TimerEntry | null = null;
   /** True once no more events are reported. */
   #isOver = false;
 
-  constructor(group: ThinGroup, init: ConnectionInit, listener: ConnectionListener) {
+  constructor(group: ThinConnectionGroup, init: WebSocketConnectionInit, listener: WebSocketListener) {
     this.#group = group;
     this.#listener = listener;
-    const { hostname, port, host, head, accept, isSecure } = upgradeTo(init, group.subprotocols);
+    const { hostname, port, host, head, accept, isSecure } = upgradeRequestFor(init, group.subprotocols);
     const { clock, options, link } = group;
-    this.#host = knownHost(host);
-    this.#limit = clock.at(clock.nowMs() + options.connectTimeout, () => this.#refuse(lateRefusal(this.pending, options.connectTimeout)));
+    this.#host = internHost(host);
+    this.#timer = clock.at(clock.nowMs() + options.connectTimeout, () =>
+      this.#refuse(timeoutFailure(this.pending, options.connectTimeout)),
+    );
     this.#opening = { init, accept, refusal: null, head: Buffer.alloc(0) };
     this.#stream = group.streamsFor(isSecure).open({ host: hostname, port, link: isSecure ? link : null, first: head }, this);
   }
 
-  get pending(): Pending {
+  get pending(): PendingHandshake {
     return pendingAt(this.#host, this.#stream.isConnected);
   }
   get isConnecting(): boolean {
     return this.#opening !== null;
   }
   get isOpen(): boolean {
-    return this.#opening === null && !this.#isOver && !this.#hasSaidClose;
+    return this.#opening === null && !this.#isOver && !this.#hasSentClose;
   }
   /** True once no more frames are read. */
   get isClosed(): boolean {
-    return this.#isOver || this.#farewell !== null;
+    return this.#isOver || this.#pendingClose !== null;
   }
   get bufferedBytes(): number {
     return this.#stream.bufferedBytes;
@@ -110,7 +112,7 @@ export class ThinConnection implements Connection, StreamListener, FrameSink {
     this.#write(OPCODE.ping, data);
   }
   close(code: number): void {
-    this.#sayClose(code);
+    this.#sendClose(code);
   }
   destroy(): void {
     if (this.#isOver) return;
@@ -118,56 +120,57 @@ export class ThinConnection implements Connection, StreamListener, FrameSink {
     this.#unfinished?.release();
     this.#unfinished = null;
     this.#opening = null;
-    this.#dropLimit();
+    this.#cancelTimer();
     this.#stream.destroy();
   }
 
   onBytes(bytes: Buffer, atMs: number): void {
-    if (this.#farewell !== null) return;
+    if (this.#pendingClose !== null) return;
     this.#atMs = atMs;
     if (this.#opening === null) this.#read(bytes);
-    else this.#readAnswer(bytes, this.#opening);
+    else this.#readResponse(bytes, this.#opening);
   }
 
   onEnd(error: (Error & { code?: string }) | null): void {
     if (this.#isOver) return;
-    if (this.#farewell !== null) return this.#closed(this.#farewell);
+    if (this.#pendingClose !== null) return this.#closed(this.#pendingClose);
     if (this.#opening === null) return this.#closed(closedByTarget(this.#host, CLOSE.abnormal, ''));
-    this.#refuse(this.#opening.refusal ?? (error === null ? CLOSED_EARLY : networkRefusal(error, this.pending)));
+    this.#refuse(this.#opening.refusal ?? (error === null ? CLOSED_EARLY : networkFailure(error, this.pending)));
   }
 
-  #readAnswer(bytes: Buffer, opening: Opening): void {
+  #readResponse(bytes: Buffer, opening: Opening): void {
     const all = opening.head.length === 0 ? bytes : Buffer.concat([opening.head, bytes]);
-    const answer = upgradeAnswer(all);
-    if (answer === null) {
+    const handshakeResponse = parseUpgradeResponse(all);
+    if (handshakeResponse === null) {
       opening.head = Buffer.from(all);
       return;
     }
-    if (typeof answer !== 'string' && answer.status !== 101) return this.#readRefusal(answer, all, opening);
-    const refusal = refusalOf(answer, this.#host, opening.accept, this.#group.subprotocols);
-    if (refusal !== null || typeof answer === 'string') return this.#refuse(refusal ?? CLOSED_EARLY);
+    if (typeof handshakeResponse !== 'string' && handshakeResponse.status !== 101)
+      return this.#readRejection(handshakeResponse, all, opening);
+    const failure = validateUpgradeResponse(handshakeResponse, this.#host, opening.accept, this.#group.subprotocols);
+    if (failure !== null || typeof handshakeResponse === 'string') return this.#refuse(failure ?? CLOSED_EARLY);
     this.#opening = null;
-    this.#dropLimit();
-    this.#listener.onOpen(this.#atMs, answer.fields.all());
-    if (all.length > answer.length && !this.#isOver) this.#read(all.subarray(answer.length));
+    this.#cancelTimer();
+    this.#listener.onOpen(this.#atMs, handshakeResponse.fields.all());
+    if (all.length > handshakeResponse.length && !this.#isOver) this.#read(all.subarray(handshakeResponse.length));
   }
 
-  #readRefusal(answer: UpgradeAnswer, bytes: Buffer, opening: Opening): void {
-    const response = refusedHandshake(answer, bytes);
-    const refusal = statusRefusal(opening.init, this.#host, response);
-    if (!response.isBodyDue || bytes.length > answer.length + EXCERPT_SOURCE_BYTES) return this.#refuse(refusal);
+  #readRejection(handshakeResponse: UpgradeResponse, bytes: Buffer, opening: Opening): void {
+    const response = parseRejectedHandshake(handshakeResponse, bytes);
+    const failure = statusFailure(opening.init, this.#host, response);
+    if (!response.isBodyDue || bytes.length > handshakeResponse.length + EXCERPT_SOURCE_BYTES) return this.#refuse(failure);
     opening.head = Buffer.from(bytes);
     if (opening.refusal !== null) return;
-    opening.refusal = refusal;
+    opening.refusal = failure;
     const { clock } = this.#group;
-    this.#dropLimit();
-    this.#limit = clock.at(clock.nowMs() + REFUSAL_BODY_MS_MAX, () => this.#refuse(refusal));
+    this.#cancelTimer();
+    this.#timer = clock.at(clock.nowMs() + REJECTION_BODY_MS_MAX, () => this.#refuse(failure));
   }
 
   #read(bytes: Buffer): void {
-    const { options, room } = this.#group;
-    const state = readFrames(bytes, this.#unfinished, { sink: this, messageBytesMax: options.messageBytesMax, room });
-    if (isBreach(state)) this.#breach(state);
+    const { options, room: budget } = this.#group;
+    const state = readFrames(bytes, this.#unfinished, { sink: this, messageBytesMax: options.messageBytesMax, budget });
+    if (isFrameViolation(state)) this.#onProtocolViolation(state);
     else if (this.#isOver) state?.release();
     else this.#unfinished = state;
   }
@@ -182,47 +185,51 @@ export class ThinConnection implements Connection, StreamListener, FrameSink {
     this.#listener.onPong(data, this.#atMs);
   }
   onClose(code: number, reason: string): void {
-    this.#sayClose(code);
+    this.#sendClose(code);
     this.#stream.finish();
-    const farewell = closedByTarget(this.#host, code, reason.slice(0, 100));
-    this.#farewell = farewell;
+    const pendingClose = closedByTarget(this.#host, code, reason.slice(0, 100));
+    this.#pendingClose = pendingClose;
     const { clock } = this.#group;
-    this.#limit = clock.at(clock.nowMs() + CLOSE_MS_MAX, () => this.#closed(farewell));
+    this.#timer = clock.at(clock.nowMs() + CLOSE_MS_MAX, () => this.#closed(pendingClose));
   }
 
-  #breach({ code, message, isOutOfRoom }: Breach): void {
-    this.#sayClose(code);
-    if (isOutOfRoom)
-      return this.#closed({ code, isOutOfRoom, example: `closed by the endpoint: in one worker, ${message}; use more workers` });
+  #onProtocolViolation({ code, message, isOverBudget }: FrameViolation): void {
+    this.#sendClose(code);
+    if (isOverBudget)
+      return this.#closed({
+        code,
+        isOutOfMemory: isOverBudget,
+        example: `closed by the endpoint: in one worker, ${message}; use more workers`,
+      });
     const { messageBytesMax } = this.#group.options;
-    this.#closed(code === CLOSE.tooLarge ? tooLarge(messageBytesMax) : brokenProtocol(this.#host, code, message));
+    this.#closed(code === CLOSE.tooLarge ? messageTooLarge(messageBytesMax) : protocolErrorClose(this.#host, code, message));
   }
 
-  #sayClose(code: number): void {
-    if (this.#hasSaidClose) return;
+  #sendClose(code: number): void {
+    if (this.#hasSentClose) return;
     this.#write(OPCODE.close, closePayload(code));
-    this.#hasSaidClose = true;
+    this.#hasSentClose = true;
   }
 
   #write(opcode: number, payload: Buffer): void {
-    if (!this.#isOver && !this.#hasSaidClose) this.#stream.write(clientFrame(opcode, payload, randomMask()));
+    if (!this.#isOver && !this.#hasSentClose) this.#stream.write(clientFrame(opcode, payload, randomMask()));
   }
 
-  #refuse(refusal: Refusal): void {
+  #refuse(failure: ConnectFailure): void {
     if (this.#isOver) return;
     this.destroy();
-    this.#listener.onRefused(refusal);
+    this.#listener.onRefused(failure);
   }
 
-  #closed(closed: Closed): void {
+  #closed(closed: WebSocketClose): void {
     if (this.#isOver) return;
     this.destroy();
     this.#listener.onClosed(closed);
   }
 
-  #dropLimit(): void {
-    if (this.#limit !== null) this.#group.clock.cancel(this.#limit);
-    this.#limit = null;
+  #cancelTimer(): void {
+    if (this.#timer !== null) this.#group.clock.cancel(this.#timer);
+    this.#timer = null;
   }
 }
 
@@ -239,7 +246,7 @@ function randomMask(): number {
 
 let lastHost = '';
 /** Interns the host name, so that thousands of connections share one string. */
-function knownHost(host: string): string {
+function internHost(host: string): string {
   if (host !== lastHost) lastHost = host;
   return lastHost;
 }

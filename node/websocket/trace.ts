@@ -3,9 +3,9 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Trace, TraceDirection } from '../base/trace.ts';
 import { requestHeaders, responseHeaders, statusLine } from '../http/trace.ts';
-import type { Connect } from './connection.ts';
+import type { WebSocketConnector } from './connection.ts';
 
-export function tracedConnect(connect: Connect, trace: Trace, subprotocols: readonly string[]): Connect {
+export function tracedConnect(connect: WebSocketConnector, trace: Trace, subprotocols: readonly string[]): WebSocketConnector {
   const frame = (direction: TraceDirection, summary: string, body?: string | Uint8Array): void =>
     trace({ kind: 'message', protocol: 'websocket', direction, summary, body });
   const state = (text: string): void => trace({ kind: 'state', protocol: 'websocket', text });

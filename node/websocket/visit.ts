@@ -4,56 +4,63 @@
 
 import type { TimerEntry } from '../base/clock.ts';
 import type { ErrorFields } from '../base/error-fields.ts';
-import { CUT } from '../base/network-cause.ts';
+import { CONNECTION_CUT } from '../base/network-cause.ts';
 import { type CookieFields, type CookieJar, withCookies } from '../http/cookies.ts';
 import { renderFields } from '../http/render.ts';
-import type { Place } from '../http/types.ts';
+import type { SplitUrl } from '../http/types.ts';
 import { splitUrl } from '../http/url.ts';
 import { UNANSWERED } from '../report/builtin-metrics.ts';
-import { type Closed, type Connect, type Connection, type ConnectionListener, pendingText, type Refusal } from './connection.ts';
-import type { ConnectionOptions, SessionOptions } from './options.ts';
-import { Session, type SessionGroup, type SessionInit } from './session.ts';
+import {
+  type ConnectFailure,
+  pendingText,
+  type WebSocketClose,
+  type WebSocketConnection,
+  type WebSocketConnector,
+  type WebSocketListener,
+} from './connection.ts';
+import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+import { WebSocketSession, type WebSocketSessionGroup, type WebSocketSessionInit } from './session.ts';
 
-export interface VisitGroup extends SessionGroup {
-  readonly options: ConnectionOptions & SessionOptions;
-  readonly connect: Connect;
+export interface ConnectionAttemptGroup extends WebSocketSessionGroup {
+  readonly options: WebSocketConnectionOptions & WebSocketSessionOptions;
+  readonly connect: WebSocketConnector;
   /** Throws if the manifest does not list the URL's host. */
   readonly admitTarget: (url: string) => void;
 }
 
-export interface VisitInit extends SessionInit {
+export interface ConnectionAttemptInit extends WebSocketSessionInit {
   /** Cookies from earlier HTTP requests, which are sent with the upgrade request as in a browser. */
   readonly cookies: CookieJar | null;
 }
 
 /** `over`: the target ended the session in an expected way. */
-export type VisitEnd = 'left' | 'over' | 'lost' | 'refused';
+export type ConnectionAttemptEnd = 'left' | 'over' | 'lost' | 'refused';
 
-export interface VisitHost {
+export interface ConnectionAttemptOwner {
   /** Returns the jar for cookies that the upgrade response sets, or null if they would never be sent again. */
   readonly cookieJar: () => CookieJar | null;
   /** Called once, and never synchronously from begin(). */
-  readonly visitEnded: (end: VisitEnd) => void;
+  readonly onAttemptEnd: (end: ConnectionAttemptEnd) => void;
 }
 
 /** Fraction of the grace period available for the closing handshake. The rest is for the endpoint's later work. */
-export const CLOSE_SHARE = 0.5;
+export const CLOSE_GRACE_FRACTION = 0.5;
 
 /** A handshake that has been pending this long when the endpoint leaves counts as unanswered. */
-const HANDSHAKE_MS_ENOUGH = 2_000;
+const HANDSHAKE_OVERDUE_MS = 2_000;
 
 /** Cookies are scoped by host, not by scheme, so those of http://host are sent to ws://host. */
-const placeOf = (url: string): Place => splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
+const cookieUrlOf = (url: string): SplitUrl => splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
 
 /** A class that uses callbacks instead of promises, because a worker holds tens of thousands of idle instances. */
-export class Visit implements ConnectionListener {
-  readonly #group: VisitGroup;
-  readonly #init: VisitInit;
-  readonly #host: VisitHost;
-  #connection: Connection | null = null;
-  #session: Session | null = null;
+export class ConnectionAttempt implements WebSocketListener {
+  readonly #group: ConnectionAttemptGroup;
+  readonly #init: ConnectionAttemptInit;
+  readonly #owner: ConnectionAttemptOwner;
+  #connection: WebSocketConnection | null = null;
+  #session: WebSocketSession | null = null;
   /** Timer for the join timeout, and later for the closing handshake. */
-  #limit: TimerEntry | null = null;
+  #timer: TimerEntry | null = null;
   /** Kept only until the connection is open. */
   #url = '';
   /** With `silenceMax`: the time of the last received data, and the timer of the next check. */
@@ -63,10 +70,10 @@ export class Visit implements ConnectionListener {
   /** After `refused`: the minimum wait before the next attempt, from Retry-After. */
   retryAfterMs = 0;
 
-  constructor(group: VisitGroup, init: VisitInit, host: VisitHost) {
+  constructor(group: ConnectionAttemptGroup, init: ConnectionAttemptInit, host: ConnectionAttemptOwner) {
     this.#group = group;
     this.#init = init;
-    this.#host = host;
+    this.#owner = host;
   }
 
   begin(): void {
@@ -87,57 +94,57 @@ export class Visit implements ConnectionListener {
     if (this.#isOver || connection === null) return;
     // A connection cannot be closed gracefully during the handshake, and waiting for a hung target would exceed the
     // grace period.
-    if (connection.isConnecting) return this.#leftWaiting(connection);
+    if (connection.isConnecting) return this.#leaveDuringHandshake(connection);
     if (leaving === 'now' || !connection.isOpen) return this.#end('left');
-    for (const message of compiled.goodbye) this.#session?.say(message);
+    for (const message of compiled.goodbye) this.#session?.send(message);
     connection.close(options.closeCode);
-    this.#limitAt(clock.nowMs() + graceMs * CLOSE_SHARE, () => this.#end('left'));
+    this.#setTimer(clock.nowMs() + graceMs * CLOSE_GRACE_FRACTION, () => this.#end('left'));
   }
 
   cut(): void {
     if (this.#isOver || this.#connection === null) return;
-    if (!this.hasOpened) return this.onRefused(CUT);
-    this.#fail(CUT.cause, CUT.example);
+    if (!this.hasOpened) return this.onRefused(CONNECTION_CUT);
+    this.#fail(CONNECTION_CUT.cause, CONNECTION_CUT.example);
     this.#end('lost');
   }
 
-  #leftWaiting({ pending }: Connection): void {
+  #leaveDuringHandshake({ pending }: WebSocketConnection): void {
     const waitedMs = this.#group.clock.nowMs() - this.#init.dueMs;
     // A shorter wait is not an error, because the endpoint may have only just started.
-    if (waitedMs >= HANDSHAKE_MS_ENOUGH) {
+    if (waitedMs >= HANDSHAKE_OVERDUE_MS) {
       this.#group.series.connectFailed.add(true);
       this.#fail(UNANSWERED, `${pendingText(pending)} in ${Math.round(waitedMs)} ms, then the endpoint stopped`, pending);
     }
     this.#end('refused');
   }
 
-  onRefused({ cause, example, fields, side, retryAfterMs = 0 }: Refusal): void {
+  onRefused({ cause, example, fields, side, retryAfterMs = 0 }: ConnectFailure): void {
     this.retryAfterMs = retryAfterMs;
     this.#group.series.connectFailed.add(true);
     this.#fail(cause, example, fields, side);
     this.#end('refused');
   }
 
-  onOpen(atMs: number, answer: CookieFields): void {
+  onOpen(atMs: number, response: CookieFields): void {
     const { series, compiled, options, clock } = this.#group;
     series.connectFailed.add(false);
-    if (answer['set-cookie'] !== undefined) this.#host.cookieJar()?.take(placeOf(this.#url), answer, atMs);
+    if (response['set-cookie'] !== undefined) this.#owner.cookieJar()?.store(cookieUrlOf(this.#url), response, atMs);
     this.#url = '';
     if (options.silenceMax !== undefined) this.#watchSilence(atMs, options.silenceMax);
-    this.#session = new Session(this.#group, this.#init, this.#connection as Connection, atMs);
-    if (compiled.joinedWhen !== null) this.#limitAt(clock.nowMs() + options.joinTimeout, () => this.#joinedByNow());
+    this.#session = new WebSocketSession(this.#group, this.#init, this.#connection as WebSocketConnection, atMs);
+    if (compiled.joinedWhen !== null) this.#setTimer(clock.nowMs() + options.joinTimeout, () => this.#checkJoinTimeout());
     this.#session.begin();
   }
 
   onMessage(data: Buffer, atMs: number): void {
     if (this.#silence !== null) this.#silence.heardMs = atMs;
     this.#session?.receive(data, atMs);
-    const { dismissal } = this.#group.compiled;
-    if (data.length === dismissal?.length && data.toString() === dismissal) {
+    const { disconnectMessage } = this.#group.compiled;
+    if (data.length === disconnectMessage?.length && data.toString() === disconnectMessage) {
       this.#connection?.close(this.#group.options.closeCode);
-      return this.onClosed({ code: 1000, example: `the target ended the session (${dismissal})` });
+      return this.onClosed({ code: 1000, example: `the target ended the session (${disconnectMessage})` });
     }
-    if (this.#limit !== null && this.#session?.isJoined && this.#init.context.leaving === null) this.#limitAt(null);
+    if (this.#timer !== null && this.#session?.isJoined && this.#init.context.leaving === null) this.#setTimer(null);
   }
 
   onPong(data: Buffer, atMs: number): void {
@@ -145,65 +152,71 @@ export class Visit implements ConnectionListener {
     this.#session?.pong(data, atMs);
   }
 
-  #watchSilence(heardMs: number, silenceMsMax: number): void {
-    const look = this.#group.clock.at(heardMs + silenceMsMax, () => {
+  #watchSilence(lastReceivedMs: number, silenceMsMax: number): void {
+    const timer = this.#group.clock.at(lastReceivedMs + silenceMsMax, () => {
       if (this.#silence === null || this.#init.context.leaving !== null) return;
-      if (this.#silence.heardMs > heardMs) return this.#watchSilence(this.#silence.heardMs, silenceMsMax);
+      if (this.#silence.heardMs > lastReceivedMs) return this.#watchSilence(this.#silence.heardMs, silenceMsMax);
       this.#fail('silent', `closed by the endpoint: no message or pong for ${silenceMsMax} ms`);
       this.#end('lost');
     });
-    this.#silence = { heardMs, look };
+    this.#silence = { heardMs: lastReceivedMs, look: timer };
   }
 
-  onClosed({ code, example, fields, isOutOfRoom }: Closed): void {
+  onClosed({ code, example, fields, isOutOfMemory }: WebSocketClose): void {
     const { options, compiled } = this.#group;
     if (this.#init.context.leaving !== null) return this.#end('left');
-    const isIn = this.#session?.isJoined || compiled.joinedWhen === null;
-    if (isIn && options.peerClose === 'ok' && (code === 1000 || code === 1001)) return this.#end('over');
-    if (isOutOfRoom) this.#fail('memory-exhausted', example, fields, 'generator');
-    if (!this.#hasFailed) this.#fail(`closed-${code}`, isIn ? example : `before joining: ${example}`, fields);
+    const isJoined = this.#session?.isJoined || compiled.joinedWhen === null;
+    if (isJoined && options.peerClose === 'ok' && (code === 1000 || code === 1001)) return this.#end('over');
+    if (isOutOfMemory) this.#fail('memory-exhausted', example, fields, 'generator');
+    if (!this.#hasFailed) this.#fail(`closed-${code}`, isJoined ? example : `before joining: ${example}`, fields);
     this.#end('lost');
   }
 
-  #joinedByNow(): void {
+  #checkJoinTimeout(): void {
     if (this.#session?.isJoined) return;
     const received = this.#session?.describeReceived();
     this.#fail('join-timeout', `not joined within ${this.#group.options.joinTimeout} ms; ${received}`);
     this.#end('lost');
   }
 
-  #limitAt(atMs: number | null, callback: () => void = () => {}): void {
+  #setTimer(atMs: number | null, callback: () => void = () => {}): void {
     const { clock } = this.#group;
-    if (this.#limit !== null) clock.cancel(this.#limit);
-    this.#limit = atMs === null ? null : clock.at(atMs, callback);
+    if (this.#timer !== null) clock.cancel(this.#timer);
+    this.#timer = atMs === null ? null : clock.at(atMs, callback);
   }
 
-  #end(end: VisitEnd): void {
+  #end(end: ConnectionAttemptEnd): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#limitAt(null);
+    this.#setTimer(null);
     if (this.#silence !== null) this.#group.clock.cancel(this.#silence.look);
     this.#connection?.destroy();
     this.#session?.close(end === 'left');
-    this.#host.visitEnded(end);
+    this.#owner.onAttemptEnd(end);
   }
 
-  #dial(): Connection | null {
+  #dial(): WebSocketConnection | null {
     const { compiled, admitTarget, connect } = this.#group;
     const { context, captured, cookies } = this.#init;
     const url = compiled.url.constant ?? compiled.url.render(context.values, captured);
     const fields = compiled.headers.length === 0 ? [] : renderFields(compiled.headers, context.values, captured);
     if (url === undefined || fields === undefined) {
-      context.broken('cannot-render', `a variable has no value in ${url === undefined ? compiled.url.source : 'the headers'}`);
+      context.reportGeneratorError(
+        'cannot-render',
+        `a variable has no value in ${url === undefined ? compiled.url.source : 'the headers'}`,
+      );
       return null;
     }
     try {
       admitTarget(url);
       this.#url = url;
-      const headers = cookies === null ? fields : withCookies(fields, placeOf(url), cookies, this.#group.clock.nowMs());
+      const headers = cookies === null ? fields : withCookies(fields, cookieUrlOf(url), cookies, this.#group.clock.nowMs());
       return connect({ url, headers }, this);
     } catch (error) {
-      context.broken((error as Error).name === 'TargetRefused' ? 'target-refused' : 'invalid-request', (error as Error).message);
+      context.reportGeneratorError(
+        (error as Error).name === 'TargetRefused' ? 'target-refused' : 'invalid-request',
+        (error as Error).message,
+      );
       return null;
     }
   }
@@ -212,6 +225,6 @@ export class Visit implements ConnectionListener {
     this.#hasFailed = true;
     this.#group.series.error(cause);
     if (side === 'target') this.#init.context.fail(cause, example, fields);
-    else this.#init.context.broken(cause, example);
+    else this.#init.context.reportGeneratorError(cause, example);
   }
 }

@@ -5,32 +5,32 @@
 import type { Socket } from 'node:net';
 import { type ClientOptions, WebSocket } from 'ws';
 import { dial } from '../http/dial.ts';
-import type { Link } from '../http/link.ts';
+import type { ConnectionSettings } from '../http/link.ts';
 import { CLOSE } from '../wire/websocket.ts';
 import {
-  brokenProtocol,
   CLOSED_EARLY,
-  type Closed,
-  type Connection,
-  type ConnectionGroup,
-  type ConnectionInit,
-  type ConnectionListener,
+  type ConnectFailure,
   closedByTarget,
-  lateRefusal,
-  networkRefusal,
-  type Pending,
+  messageTooLarge,
+  networkFailure,
+  type PendingHandshake,
   pendingAt,
-  REFUSAL_BODY_MS_MAX,
-  type Refusal,
-  statusRefusal,
-  tooLarge,
+  protocolErrorClose,
+  REJECTION_BODY_MS_MAX,
+  statusFailure,
+  timeoutFailure,
+  type WebSocketClose,
+  type WebSocketConnection,
+  type WebSocketConnectionGroup,
+  type WebSocketConnectionInit,
+  type WebSocketListener,
 } from './connection.ts';
 
 type NetworkError = Error & { readonly code?: string };
 
-export class WsConnection implements Connection {
-  readonly #group: ConnectionGroup;
-  readonly #listener: ConnectionListener;
+export class WsConnection implements WebSocketConnection {
+  readonly #group: WebSocketConnectionGroup;
+  readonly #listener: WebSocketListener;
   readonly #socket: WebSocket;
   /** True once the transport is connected, whether or not the target has responded. */
   #isConnected = false;
@@ -40,7 +40,7 @@ export class WsConnection implements Connection {
   /** Set while the body of a rejected handshake is awaited. */
   #refuseByStatus: ((body?: Uint8Array) => void) | null = null;
 
-  constructor(group: ConnectionGroup, init: ConnectionInit, listener: ConnectionListener) {
+  constructor(group: WebSocketConnectionGroup, init: WebSocketConnectionInit, listener: WebSocketListener) {
     const { url, headers } = init;
     this.#group = group;
     this.#listener = listener;
@@ -54,7 +54,7 @@ export class WsConnection implements Connection {
       maxPayload: messageBytesMax,
       perMessageDeflate: compression,
       followRedirects: false,
-      ...dialled(url, link, connectTimeout),
+      ...dialOptions(url, link, connectTimeout),
       finishRequest: (request) => {
         request.once('socket', (socket) => {
           if (socket.connecting) socket.once('connect', () => (this.#isConnected = true));
@@ -66,25 +66,25 @@ export class WsConnection implements Connection {
     // Listen early, because a greeting can arrive in the same packet as the upgrade response.
     this.#socket.on('message', (data: Buffer) => this.#isOver || listener.onMessage(data, clock.nowMs()));
     this.#socket.on('pong', (data) => this.#isOver || listener.onPong(data, clock.nowMs()));
-    this.#socket.once('upgrade', (answer) =>
+    this.#socket.once('upgrade', (response) =>
       this.#socket.once('open', () => {
         this.#hasOpened = true;
-        if (!this.#isOver) listener.onOpen(clock.nowMs(), answer.headers);
+        if (!this.#isOver) listener.onOpen(clock.nowMs(), response.headers);
       }),
     );
     this.#listenForEnds(init);
   }
 
-  #listenForEnds(init: ConnectionInit): void {
+  #listenForEnds(init: WebSocketConnectionInit): void {
     this.#socket.once('unexpected-response', (request, response) => {
       const { clock } = this.#group;
       const refuse = (body: Uint8Array = new Uint8Array()): void => {
         this.#refuseByStatus = null;
         clock.cancel(limit);
-        this.#refuse(statusRefusal(init, this.#host, { status: response.statusCode ?? 0, headers: response.headers, body }));
+        this.#refuse(statusFailure(init, this.#host, { status: response.statusCode ?? 0, headers: response.headers, body }));
         request.destroy();
       };
-      const limit = clock.at(clock.nowMs() + REFUSAL_BODY_MS_MAX, () => refuse());
+      const limit = clock.at(clock.nowMs() + REJECTION_BODY_MS_MAX, () => refuse());
       this.#refuseByStatus = refuse;
       response.once('data', (body: Buffer) => this.#refuseByStatus?.(body));
       for (const end of ['end', 'error']) response.on(end, () => this.#refuseByStatus?.());
@@ -92,7 +92,7 @@ export class WsConnection implements Connection {
     // Without a listener an 'error' would be thrown; 'close' always follows it.
     this.#socket.on('error', (error: NetworkError) => {
       this.#error = error;
-      if (!this.#hasOpened) this.#refuse(this.#refusalOf(error));
+      if (!this.#hasOpened) this.#refuse(this.#failureOf(error));
     });
     this.#socket.once('close', (code, reason) => {
       if (!this.#hasOpened) return this.#refuse(CLOSED_EARLY);
@@ -101,33 +101,33 @@ export class WsConnection implements Connection {
     });
   }
 
-  #refuse(refusal: Refusal): void {
+  #refuse(failure: ConnectFailure): void {
     // A status that has arrived is more informative than the error that cut off its body.
     this.#refuseByStatus?.();
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#listener.onRefused(refusal);
+    this.#listener.onRefused(failure);
   }
 
-  #refusalOf(error: NetworkError): Refusal {
-    if (error.message.includes('handshake has timed out')) return lateRefusal(this.pending, this.#group.options.connectTimeout);
+  #failureOf(error: NetworkError): ConnectFailure {
+    if (error.message.includes('handshake has timed out')) return timeoutFailure(this.pending, this.#group.options.connectTimeout);
     const isHandshake = error.code === undefined && /Sec-WebSocket|Upgrade header|subprotocol|extension/i.test(error.message);
-    const refusal = networkRefusal(error, this.pending);
-    return isHandshake ? { ...refusal, cause: 'garbage' } : refusal;
+    const failure = networkFailure(error, this.pending);
+    return isHandshake ? { ...failure, cause: 'garbage' } : failure;
   }
 
-  #closedBy(code: number, reason: string): Closed {
+  #closedBy(code: number, reason: string): WebSocketClose {
     const what = this.#error?.code ?? '';
-    if (what === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH') return tooLarge(this.#group.options.messageBytesMax);
+    if (what === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH') return messageTooLarge(this.#group.options.messageBytesMax);
     const text = this.#error?.message ?? reason;
     if (!what.startsWith('WS_ERR_')) return closedByTarget(this.#host, code, text);
-    return brokenProtocol(this.#host, what === 'WS_ERR_INVALID_UTF8' ? CLOSE.notText : CLOSE.protocol, text);
+    return protocolErrorClose(this.#host, what === 'WS_ERR_INVALID_UTF8' ? CLOSE.notText : CLOSE.protocol, text);
   }
 
   get #host(): string {
     return new URL(this.#socket.url).host;
   }
-  get pending(): Pending {
+  get pending(): PendingHandshake {
     return pendingAt(this.#host, this.#isConnected);
   }
   get isConnecting(): boolean {
@@ -155,7 +155,7 @@ export class WsConnection implements Connection {
 }
 
 /** Returns options that open the connection through TLS or a proxy. The package opens plain connections itself. */
-function dialled(url: string, link: Link, timeoutMs: number): ClientOptions {
+function dialOptions(url: string, link: ConnectionSettings, timeoutMs: number): ClientOptions {
   const isSecure = /^wss:/i.test(url);
   if (!isSecure && link.proxy === null) return {};
   const { host } = new URL(url);

@@ -6,14 +6,14 @@
 import { encode as encodeCbor } from '@ipld/dag-cbor';
 import {
   type AckMessage,
-  type Batch,
-  DELIVERY_BOUNDS,
+  DELIVERY_LIMITS,
   type DeliveryMessage,
   groupBytes,
   type NodeWindow,
   type ProgressMessage,
   type ProvenFrame,
-  type Range,
+  type WindowBatch,
+  type WindowRange,
   type WindowsMessage,
 } from '../delivery/messages.ts';
 import { decodeCbor } from '../report/plain-cbor.ts';
@@ -37,30 +37,30 @@ const tupleOf =
 
 const positiveShape = integerOf(1, 2 ** 52);
 const originShape = textOf(160);
-const vectorShape = recordOf(countShape, DELIVERY_BOUNDS.originsMax);
-const rangeFields = fields<Range>({ first: positiveShape, last: positiveShape });
-const rangeShape: Shape = (value) => rangeFields(value) && (value as Range).first <= (value as Range).last;
+const vectorShape = recordOf(countShape, DELIVERY_LIMITS.originsMax);
+const rangeFields = fields<WindowRange>({ first: positiveShape, last: positiveShape });
+const rangeShape: Shape = (value) => rangeFields(value) && (value as WindowRange).first <= (value as WindowRange).last;
 const ackShape = fields<AckMessage>({
   type: oneOf('ack'),
   serial: countShape,
   upTo: countShape,
-  missing: listOf(rangeShape, DELIVERY_BOUNDS.rangesPerAckMax),
-  credit: integerOf(0, DELIVERY_BOUNDS.windowsMax),
+  missing: listOf(rangeShape, DELIVERY_LIMITS.rangesPerAckMax),
+  credit: integerOf(0, DELIVERY_LIMITS.windowsMax),
 });
 const progressShape = fields<ProgressMessage>({
   type: oneOf('progress'),
   origin: originShape,
   have: vectorShape,
-  want: listOf(originShape, DELIVERY_BOUNDS.originsMax),
+  want: listOf(originShape, DELIVERY_LIMITS.originsMax),
   request: countShape,
   serving: countShape,
   sent: vectorShape,
-  unmergeable: listOf(nodeShape, DELIVERY_BOUNDS.unmergeableMax),
+  unmergeable: listOf(nodeShape, DELIVERY_LIMITS.unmergeableMax),
 });
-const windowShape = tupleOf(nodeShape, positiveShape, bytesOf(0, DELIVERY_BOUNDS.groupBytesMax), bytesOf(0, ENTRUSTED_PROOF_BYTES));
-const groupShape = listOf(windowShape, DELIVERY_BOUNDS.windowsMax);
-const batchShape = tupleOf(originShape, positiveShape, listOf(groupShape, DELIVERY_BOUNDS.windowsMax), bytesOf(0, SIGNATURE_BYTES));
-const batchListShape = listOf(bytesOf(1, Number.MAX_SAFE_INTEGER), DELIVERY_BOUNDS.windowsMax);
+const windowShape = tupleOf(nodeShape, positiveShape, bytesOf(0, DELIVERY_LIMITS.groupBytesMax), bytesOf(0, ENTRUSTED_PROOF_BYTES));
+const groupShape = listOf(windowShape, DELIVERY_LIMITS.windowsMax);
+const batchShape = tupleOf(originShape, positiveShape, listOf(groupShape, DELIVERY_LIMITS.windowsMax), bytesOf(0, SIGNATURE_BYTES));
+const batchListShape = listOf(bytesOf(1, Number.MAX_SAFE_INTEGER), DELIVERY_LIMITS.windowsMax);
 
 type WindowRow = [node: string, number: number, payload: Uint8Array, proof: Uint8Array];
 type BatchRow = [origin: string, seq: number, groups: WindowRow[][], signature: Uint8Array];
@@ -84,7 +84,7 @@ function tagged(type: DeliveryMessage['type'], value: unknown): Uint8Array {
   return bytes;
 }
 
-export const encodeBatch = ({ origin, seq, groups, signature }: Batch): Uint8Array =>
+export const encodeBatch = ({ origin, seq, groups, signature }: WindowBatch): Uint8Array =>
   encodeCbor([
     origin,
     seq,
@@ -92,7 +92,7 @@ export const encodeBatch = ({ origin, seq, groups, signature }: Batch): Uint8Arr
     signature,
   ]);
 
-export function decodeBatch(bytes: Uint8Array): Batch | null {
+export function decodeBatch(bytes: Uint8Array): WindowBatch | null {
   const row = decodeAs<BatchRow>(bytes, batchShape);
   if (row === null) return null;
   const groups = row[2].map((group) =>
@@ -101,7 +101,7 @@ export function decodeBatch(bytes: Uint8Array): Batch | null {
   const isDistinct = (group: readonly NodeWindow[]): boolean =>
     group.length === 1 || new Set(group.map(({ node, frame }) => `${frame.number} ${node}`)).size === group.length;
   const isValid = (group: readonly NodeWindow[]): boolean =>
-    group.length > 0 && groupBytes(group) <= DELIVERY_BOUNDS.groupBytesMax && isDistinct(group);
+    group.length > 0 && groupBytes(group) <= DELIVERY_LIMITS.groupBytesMax && isDistinct(group);
   return groups.length > 0 && groups.every(isValid) ? { origin: row[0], seq: row[1], groups, signature: row[3] } : null;
 }
 
@@ -137,11 +137,11 @@ function decodeWindows(bytes: Uint8Array): WindowsMessage | null {
   const frames: ProvenFrame[] = [];
   for (let at = HEADER_BYTES; at < bytes.byteLength; ) {
     const start = at + FRAME_HEADER_BYTES;
-    if (start > bytes.byteLength || frames.length === DELIVERY_BOUNDS.framesPerMessageMax) return null;
+    if (start > bytes.byteLength || frames.length === DELIVERY_LIMITS.framesPerMessageMax) return null;
     const number = view.getFloat64(at);
     const length = view.getUint32(at + 8);
     at = start + length + view.getUint8(at + 12);
-    if (!positiveShape(number) || number > last || at > bytes.byteLength || length > DELIVERY_BOUNDS.windowBytesMax) return null;
+    if (!positiveShape(number) || number > last || at > bytes.byteLength || length > DELIVERY_LIMITS.windowBytesMax) return null;
     frames.push({ number, payload: bytes.subarray(start, start + length), proof: bytes.subarray(start + length, at) });
   }
   return { type: 'windows', serial, last, isFirstOffer: flag === 1, frames };

@@ -6,7 +6,7 @@
 
 import { createHash, createHmac, hash, type KeyObject, sign } from 'node:crypto';
 import type { NodeId, WindowFrame } from '../core/messages.ts';
-import { type Batch, type NodeWindow, type ProofKind, type Proofs, voterOf } from '../delivery/messages.ts';
+import { type DeliveryProofs, type NodeWindow, type ProofKind, voterOf, type WindowBatch } from '../delivery/messages.ts';
 import { isSignedWith, privateKeyObject, publicKeyObject, publicKeyOfNode, SIGNATURE_BYTES } from './ed25519.ts';
 
 /** Verifying a token without a cached predecessor takes up to this many hashes, which costs about as much as its signature. */
@@ -27,7 +27,7 @@ export interface NodeKeys {
 /** Returns the proof for one of this node's windows. With an aggregator, it entrusts the window to that voter. */
 export type Prover = (frame: WindowFrame, aggregator: NodeId | null) => Uint8Array;
 
-interface Link {
+interface ChainLink {
   readonly first: number;
   readonly position: number;
   readonly signature: Buffer;
@@ -61,7 +61,7 @@ const windowStatement = (swarmId: string, { number, payload }: WindowFrame): Buf
 const chainStatement = (swarmId: string, aggregator: NodeId, first: number, end: Buffer): Buffer =>
   statement(swarmId, 'chain', aggregator, first, end.toString('hex'));
 
-function batchStatement(swarmId: string, { origin, seq, groups }: Omit<Batch, 'signature'>): Buffer {
+function batchStatement(swarmId: string, { origin, seq, groups }: Omit<WindowBatch, 'signature'>): Buffer {
   const layout = groups.map((group) => group.map(({ node, frame }) => [node, frame.number, frame.payload.length, frame.proof.length]));
   const digest = createHash('sha256').update(JSON.stringify(layout));
   for (const group of groups) for (const { frame } of group) digest.update(frame.payload).update(frame.proof);
@@ -102,11 +102,11 @@ export function createProver(swarmId: string, keys: NodeKeys): Prover {
   };
 }
 
-export function createProofs(swarmId: string, keys: NodeKeys): Proofs {
+export function createProofs(swarmId: string, keys: NodeKeys): DeliveryProofs {
   /** The latest valid link, by author and aggregator. This cache never changes a result. */
-  const verified = new Map<string, Link>();
+  const verified = new Map<string, ChainLink>();
 
-  const follows = (link: Link, known: Link | undefined): boolean =>
+  const follows = (link: ChainLink, known: ChainLink | undefined): boolean =>
     known?.first === link.first &&
     known.position <= link.position &&
     known.signature.equals(link.signature) &&

@@ -107,22 +107,22 @@ export function createDtmfDetector(clockRateHz: number, onDigit: (digit: string,
   let ticks = 0;
   /** Total duration of the earlier segments. */
   let ticksBefore = 0;
-  let isTold = true;
+  let isReported = true;
 
   function flush(): void {
-    if (isTold || digit === null) return;
-    isTold = true;
+    if (isReported || digit === null) return;
+    isReported = true;
     onDigit(digit, ((ticksBefore + ticks) * 1000) / clockRateHz);
   }
 
   /** Begins a new event, or the next segment of the current one. */
   function begin(event: DtmfEvent, at: number): void {
-    const isSegment = !isTold && event.digit === digit && (at - timestamp) >>> 0 === SEGMENT_TICKS;
+    const isSegment = !isReported && event.digit === digit && (at - timestamp) >>> 0 === SEGMENT_TICKS;
     if (isSegment) ticksBefore += SEGMENT_TICKS;
     else {
       flush();
       ticksBefore = 0;
-      isTold = false;
+      isReported = false;
     }
     digit = event.digit;
     timestamp = at;

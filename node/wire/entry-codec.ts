@@ -13,7 +13,7 @@ import { assert } from '../base/assert.ts';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { type Entry, type EntryDraft, type EntryHash, WIRE_VERSION } from '../core/messages.ts';
 import { bodyShapes, countShape, isEntryKind, nodeShape } from './entry-shapes.ts';
-import { bodyOf, wireBodyOf } from './node-role.ts';
+import { fromWireBody, wireBodyOf } from './node-role.ts';
 
 /** Fits a roster of 4,000 nodes. One author can make others store at most CORE_LIMITS.entriesPerAuthorMax times this. */
 export const ENTRY_BYTES_MAX = 1024 * 1024;
@@ -76,7 +76,16 @@ export function createEntryCodec(swarmId: string): EntryCodec {
       const { content, sig, parts } = decoded.value;
       const [author, seq, prev, lamport, kind, body] = parts;
       const hash: EntryHash = Buffer.from(hashOf(content)).toString('hex');
-      const entry = { author, seq, prev: Buffer.from(prev).toString('hex'), lamport, kind, body: bodyOf(kind, body), hash, sig } as Entry;
+      const entry = {
+        author,
+        seq,
+        prev: Buffer.from(prev).toString('hex'),
+        lamport,
+        kind,
+        body: fromWireBody(kind, body),
+        hash,
+        sig,
+      } as Entry;
       encodedOf.set(entry, own);
       if (own.byteLength <= RECENT_BYTES_MAX) {
         if (recent.size >= RECENT_MAX) recent.clear();

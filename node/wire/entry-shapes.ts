@@ -3,7 +3,7 @@
 // entry is valid in the log.
 
 import { EXIT } from '../base/errors.ts';
-import { BOUNDS } from '../core/config.ts';
+import { CORE_LIMITS } from '../core/config.ts';
 import {
   type Capabilities,
   type Claim,
@@ -14,9 +14,9 @@ import {
   type EntryKind,
   type Manifest,
   PHASES,
-  type SignedOrder,
+  type SignedCommand,
 } from '../core/messages.ts';
-import type { ScaleOrder } from '../plan/plan-types.ts';
+import type { ScaleCommand } from '../plan/plan-types.ts';
 import type { WireHello, WireMember } from './node-role.ts';
 import {
   bytesOf,
@@ -45,9 +45,9 @@ export const nodeShape = textOf(128);
 const LIST_MAX = 100_000;
 
 const nameShape = textOf(256);
-const sentenceShape = textOf(4096);
+const messageTextShape = textOf(4096);
 export const decisionShape = fields<DecisionRef>({ author: nodeShape, seq: countShape });
-const votersShape = listOf(nodeShape, BOUNDS.votersMax);
+const votersShape = listOf(nodeShape, CORE_LIMITS.votersMax);
 const claimShape = fields<Claim>({ shard: countShape, epoch: countShape });
 const claimsShape = listOf(claimShape, LIST_MAX);
 const capabilitiesShape = fields<Capabilities>({
@@ -93,19 +93,19 @@ const manifestShape = fields<Manifest>({
 });
 
 /** The command's type must match the kind of the entry that carries it. */
-const signed = (order: Shape): Shape => fields<SignedOrder>({ order, signature: bytesOf(64, 64) });
-const orders = {
+const signed = (order: Shape): Shape => fields<SignedCommand>({ order, signature: bytesOf(64, 64) });
+const commandShapes = {
   manifest: fields({ order: oneOf('manifest'), manifest: manifestShape }),
-  stop: fields({ order: oneOf('stop'), runId: nameShape, mode: oneOf('drain', 'now'), reason: sentenceShape }),
+  stop: fields({ order: oneOf('stop'), runId: nameShape, mode: oneOf('drain', 'now'), reason: messageTextShape }),
   scale: fields({
     order: oneOf('scale'),
     runId: nameShape,
-    scale: fields<ScaleOrder>({ group: nameShape, factor: numberShape, atMs: numberShape }),
+    scale: fields<ScaleCommand>({ group: nameShape, factor: numberShape, atMs: numberShape }),
   }),
   fault: fields({ order: oneOf('fault'), runId: nameShape, fault: dataOf(8) }),
 };
 
-export const orderShape: Shape = eitherOf(...Object.values(orders));
+export const commandShape: Shape = eitherOf(...Object.values(commandShapes));
 
 export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
   hello: fields<WireHello>({
@@ -138,19 +138,19 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
   }),
   accept: fields<EntryBodies['accept']>({ term: countShape, length: countShape, decision: decisionShape }),
   returned: fields<EntryBodies['returned']>({ term: countShape }),
-  manifest: signed(orders.manifest),
-  stop: signed(orders.stop),
-  scale: signed(orders.scale),
-  fault: signed(orders.fault),
+  manifest: signed(commandShapes.manifest),
+  stop: signed(commandShapes.stop),
+  scale: signed(commandShapes.scale),
+  fault: signed(commandShapes.fault),
   claim: fields<EntryBodies['claim']>({ decision: decisionShape, claims: claimsShape }),
-  release: fields<EntryBodies['release']>({ claims: claimsShape, reason: sentenceShape }),
+  release: fields<EntryBodies['release']>({ claims: claimsShape, reason: messageTextShape }),
   meeting: fields<EntryBodies['meeting']>({
     facts: listOf(fields({ meeting: countShape, values: recordOf(textOf(16 * 1024), 256) }), 10_000),
     torndown: listOf(countShape, LIST_MAX),
   }),
   ready: fields<EntryBodies['ready']>({
     decision: decisionShape,
-    problem: nullOr(fields({ reason: reasonShape, message: sentenceShape })),
+    problem: nullOr(fields({ reason: reasonShape, message: messageTextShape })),
   }),
   done: fields<EntryBodies['done']>({ windowLast: countShape, teardownFailures: countShape }),
   phase: fields<EntryBodies['phase']>({
@@ -159,10 +159,10 @@ export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
     phase: oneOf(...PHASES),
     atSwarmMs: numberShape,
     reason: nullOr(reasonShape),
-    message: sentenceShape,
+    message: messageTextShape,
     exit: nullOr(oneOf(...Object.keys(EXIT))),
   }),
-  bye: fields<EntryBodies['bye']>({ reason: sentenceShape }),
+  bye: fields<EntryBodies['bye']>({ reason: messageTextShape }),
 };
 
 const kinds = new Set<unknown>(ENTRY_KINDS);

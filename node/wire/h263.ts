@@ -10,14 +10,14 @@ const HEADER_BYTES = 7;
 /** Contains no run of zeros that could be mistaken for a start code. */
 const FILLER = 0x55;
 
-export interface H263Picture {
+export interface H263Frame {
   readonly isKeyframe: boolean;
   readonly frameNumber: number;
   /** Size of the bit stream. The result is never smaller than its headers. */
   readonly bytes: number;
 }
 
-export function h263Payloads({ isKeyframe, frameNumber, bytes }: H263Picture, packetBytesMax: number): Uint8Array[] {
+export function h263Payloads({ isKeyframe, frameNumber, bytes }: H263Frame, packetBytesMax: number): Uint8Array[] {
   const count = Math.max(1, Math.ceil(bytes / (packetBytesMax - MODE_A_BYTES)));
   const inter = isKeyframe ? 0 : 1;
   const reference = frameNumber & 0xff;

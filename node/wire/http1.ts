@@ -4,14 +4,14 @@
 // pipelining, and the parser rejects upgrades.
 
 /** Receives the parts of one response. Bytes are valid only during the call. */
-export interface AnswerSink {
-  readonly onHead: (status: number, fields: AnswerFields) => void;
+export interface ResponseSink {
+  readonly onHead: (status: number, fields: ResponseFields) => void;
   readonly onData: (bytes: Buffer) => void;
   /** `isReusable` is true if the connection can carry another request. */
-  readonly onEnd: (isKept: boolean) => void;
+  readonly onEnd: (isReusable: boolean) => void;
 }
 
-export interface AnswerFields {
+export interface ResponseFields {
   /** Returns the fields with lower-case names. Repeated fields are joined with ', ', except set-cookie, which is a list. */
   readonly all: () => Record<string, string | string[]>;
   /** How long the server keeps an idle connection, from Keep-Alive. Infinity if unspecified. */
@@ -29,8 +29,8 @@ interface Head {
   readonly status: number;
   readonly framing: Framing;
   /** Whether the connection can be reused, unless the body is delimited by its closing. */
-  readonly isKept: boolean;
-  readonly fields: AnswerFields;
+  readonly isReusable: boolean;
+  readonly fields: ResponseFields;
 }
 
 /** No real service sends larger heads. The limit keeps a malicious one from exhausting memory. */
@@ -52,10 +52,10 @@ function parseHead(head: string): Head | string {
   const framing = framingOf(head);
   if (typeof framing === 'string') return framing;
   const connection = CONNECTION.exec(head)?.[1]?.toLowerCase() ?? '';
-  const isKept = statusLine[1] === '1' ? !connection.includes('close') : connection.includes('keep-alive');
+  const isReusable = statusLine[1] === '1' ? !connection.includes('close') : connection.includes('keep-alive');
   const idle = IDLE_TIMEOUT.exec(head);
   const fields = { all: () => fieldsOf(head), idleMsMax: idle === null ? Number.POSITIVE_INFINITY : Number(idle[1]) * 1000 };
-  return { status, framing, isKept, fields };
+  return { status, framing, isReusable, fields };
 }
 
 /**
@@ -77,7 +77,7 @@ function fieldsOf(head: string): Record<string, string | string[]> {
     const colon = line.indexOf(':');
     if (colon <= 0) continue;
     const name = line.slice(0, colon).toLowerCase();
-    const value = fieldText(line.slice(colon + 1).trim());
+    const value = decodeFieldValue(line.slice(colon + 1).trim());
     const before = Object.hasOwn(fields, name) ? fields[name] : undefined;
     if (name === 'set-cookie') fields[name] = Array.isArray(before) ? [...before, value] : [value];
     else fields[name] = before === undefined ? value : `${before}, ${value}`;
@@ -86,22 +86,22 @@ function fieldsOf(head: string): Record<string, string | string[]> {
 }
 
 /** Decodes a field value as UTF-8 if it is valid UTF-8, and otherwise as Latin-1, the historical encoding. */
-export function fieldText(latin1: string): string {
+export function decodeFieldValue(latin1: string): string {
   if (!/[\x80-\xff]/.test(latin1)) return latin1;
   const text = Buffer.from(latin1, 'latin1').toString('utf8');
   return text.includes('\ufffd') ? latin1 : text;
 }
 
 /** The head of the response to an upgrade request. The bytes after it belong to the new protocol. */
-export interface UpgradeAnswer {
+export interface UpgradeResponse {
   readonly status: number;
-  readonly fields: AnswerFields;
+  readonly fields: ResponseFields;
   /** Length of the head in bytes. */
   readonly length: number;
 }
 
 /** Parses an upgrade response. Returns null while it is incomplete, and an error message if it is invalid. */
-export function upgradeAnswer(bytes: Buffer): UpgradeAnswer | string | null {
+export function parseUpgradeResponse(bytes: Buffer): UpgradeResponse | string | null {
   const end = bytes.indexOf(HEAD_END);
   if (end === -1) return unfinishedHead(bytes);
   const head = parseHead(bytes.toString('latin1', 0, end + 2));
@@ -134,8 +134,8 @@ function bareHead(bytes: Buffer): BareHead | undefined {
 type State = 'idle' | 'head' | 'length' | 'until-close' | 'chunk-line' | 'chunk-data' | 'chunk-end' | 'trailer';
 
 /** Parses the successive responses of one connection. It cannot be used after an error. */
-export class AnswerParser {
-  readonly #sink: AnswerSink;
+export class ResponseParser {
+  readonly #sink: ResponseSink;
   #state: State = 'idle';
   #isBodiless = false;
   #head: Head | null = null;
@@ -146,7 +146,7 @@ export class AnswerParser {
   #knownText = '';
   #known: Head | null = null;
 
-  constructor(sink: AnswerSink) {
+  constructor(sink: ResponseSink) {
     this.#sink = sink;
   }
 
@@ -259,11 +259,11 @@ export class AnswerParser {
       return null;
     }
     this.#partial = null;
-    const problem = this.#judgeLine(line.toString('latin1').replace(/\r$/, ''));
+    const problem = this.#parseLine(line.toString('latin1').replace(/\r$/, ''));
     return problem ?? bytes.subarray(end + 1);
   }
 
-  #judgeLine(line: string): string | null {
+  #parseLine(line: string): string | null {
     if (this.#state === 'chunk-end') {
       if (line !== '') return 'chunk longer than its declared size';
       this.#state = 'chunk-line';
@@ -279,10 +279,10 @@ export class AnswerParser {
   }
 
   #end(): void {
-    const isKept = this.#state !== 'until-close' && (this.#head?.isKept ?? false);
+    const isReusable = this.#state !== 'until-close' && (this.#head?.isReusable ?? false);
     this.#state = 'idle';
     this.#head = null;
-    this.#sink.onEnd(isKept);
+    this.#sink.onEnd(isReusable);
   }
 }
 
@@ -296,7 +296,8 @@ export function unsendableField(fields: readonly string[]): string | undefined {
 }
 
 /** Encodes a value as UTF-8, as curl and server frameworks do, in the one-character-per-byte form that heads are written in. */
-export const bytesOf = (value: string): string => (/[^\x00-\x7f]/.test(value) ? Buffer.from(value, 'utf8').toString('latin1') : value);
+export const encodeFieldValue = (value: string): string =>
+  /[^\x00-\x7f]/.test(value) ? Buffer.from(value, 'utf8').toString('latin1') : value;
 
 export interface RequestHead {
   readonly method: string;
@@ -322,7 +323,7 @@ export function requestHead({ method, path, host, fields, bodyBytes }: RequestHe
     if (UNSENDABLE.test(value)) return null;
     isHostGiven ||= name === 'host';
     // Content-Length is always computed from the actual body.
-    if (name !== 'content-length') head += `${name}: ${bytesOf(value)}\r\n`;
+    if (name !== 'content-length') head += `${name}: ${encodeFieldValue(value)}\r\n`;
   }
   if (!isHostGiven) head += `host: ${host}\r\n`;
   if (bodyBytes !== null) head += `content-length: ${bodyBytes}\r\n`;

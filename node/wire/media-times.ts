@@ -92,7 +92,7 @@ const within = (view: DataView, type: string): DataView[] => [...boxesIn(view)].
 const first = (view: DataView | undefined, type: string): DataView | undefined => (view === undefined ? undefined : within(view, type)[0]);
 
 /** Returns the timescale (ticks per second) of each track in an initialization section. */
-export function scalesIn(bytes: Uint8Array): Map<number, number> {
+export function parseTimescales(bytes: Uint8Array): Map<number, number> {
   const scales = new Map<number, number>();
   for (const movie of within(viewOf(bytes), 'moov')) {
     for (const track of within(movie, 'trak')) {
@@ -127,23 +127,23 @@ function trackTimes(track: DataView, scales: ReadonlyMap<number, number>): (Medi
   const scale = scales.get(id);
   if (scale === undefined || scale === 0) return null;
   const from = time.getUint8(0) === 1 ? Number(time.getBigUint64(4)) : time.getUint32(4);
-  const usual = usualTicks(header);
-  const ticks = within(track, 'trun').reduce((sum, run) => sum + runTicks(run, usual), 0);
+  const defaultTicks = defaultSampleTicks(header);
+  const ticks = within(track, 'trun').reduce((sum, run) => sum + runTicks(run, defaultTicks), 0);
   return { track: id, fromS: from / scale, toS: (from + ticks) / scale };
 }
 
 /** Returns the default sample duration. */
-function usualTicks(header: DataView): number {
+function defaultSampleTicks(header: DataView): number {
   const flags = header.getUint32(0) & 0xffffff;
   const at = 8 + ((flags & 1) !== 0 ? 8 : 0) + ((flags & 2) !== 0 ? 4 : 0);
   return (flags & 8) !== 0 && at + 4 <= header.byteLength ? header.getUint32(at) : 0;
 }
 
-function runTicks(run: DataView, usual: number): number {
+function runTicks(run: DataView, defaultTicks: number): number {
   if (run.byteLength < 8) return 0;
   const flags = run.getUint32(0) & 0xffffff;
   const count = run.getUint32(4);
-  if ((flags & 0x100) === 0) return count * usual;
+  if ((flags & 0x100) === 0) return count * defaultTicks;
   const each = 4 * [0x100, 0x200, 0x400, 0x800].filter((flag) => (flags & flag) !== 0).length;
   let at = 8 + ((flags & 1) !== 0 ? 4 : 0) + ((flags & 4) !== 0 ? 4 : 0);
   let ticks = 0;

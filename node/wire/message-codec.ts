@@ -11,17 +11,17 @@ import { countShape, decisionShape } from './entry-shapes.ts';
 import { bytesOf, fields, flagShape, listOf, nullOr, numberShape, oneOf, recordOf, type Shape } from './shape-check.ts';
 
 /** A decoded message and the number of entries rejected. Signatures are not yet verified. */
-export interface Decoded<T> {
+export interface DecodedMessage<T> {
   readonly message: T;
-  readonly refusedEntries: number;
+  readonly rejectedEntries: number;
 }
 
 export interface MessageCodec {
   encodeGossip(gossip: Gossip): Uint8Array;
   encodeMessage(message: Message): Uint8Array;
   /** Problems: QUILT_MESSAGE_MALFORMED, QUILT_WIRE_VERSION. */
-  decodeGossip(bytes: Uint8Array): Result<Decoded<Gossip>>;
-  decodeMessage(bytes: Uint8Array): Result<Decoded<Message>>;
+  decodeGossip(bytes: Uint8Array): Result<DecodedMessage<Gossip>>;
+  decodeMessage(bytes: Uint8Array): Result<DecodedMessage<Message>>;
   /**
    * Splits entries into as many `entries` messages as needed to keep each below `bytesMax`, with at least one entry in
    * each. Gossip and direct messages have the same encoding.
@@ -72,28 +72,31 @@ const messageShapes: { readonly [T in Message['type']]: Shape } = {
 };
 
 export function createMessageCodec(entryCodec: EntryCodec): MessageCodec {
-  const encode = (said: Gossip | Message): Uint8Array =>
-    encodeCbor(said.type === 'entries' ? envelopeOf(said.entries.map(entryCodec.encode)) : { v: WIRE_VERSION, ...said });
+  const encode = (outgoing: Gossip | Message): Uint8Array =>
+    encodeCbor(outgoing.type === 'entries' ? envelopeOf(outgoing.entries.map(entryCodec.encode)) : { v: WIRE_VERSION, ...outgoing });
 
   /** Decodes entries, and counts those that are invalid. */
-  const openEntries = (raw: readonly Uint8Array[]): Decoded<{ type: 'entries'; entries: Entry[] }> => {
+  const openEntries = (raw: readonly Uint8Array[]): DecodedMessage<{ type: 'entries'; entries: Entry[] }> => {
     const entries: Entry[] = [];
     for (const bytes of raw) {
       const entry = entryCodec.decode(bytes);
       if (entry.ok) entries.push(entry.value);
     }
-    return { message: { type: 'entries', entries }, refusedEntries: raw.length - entries.length };
+    return { message: { type: 'entries', entries }, rejectedEntries: raw.length - entries.length };
   };
 
-  const decode = <T extends Gossip | Message>(bytes: Uint8Array, shapes: { readonly [K in T['type']]: Shape }): Result<Decoded<T>> => {
+  const decode = <T extends Gossip | Message>(
+    bytes: Uint8Array,
+    shapes: { readonly [K in T['type']]: Shape },
+  ): Result<DecodedMessage<T>> => {
     const envelope = decodeEnvelope(bytes);
     if (envelope === null) return fail(MALFORMED);
     if (envelope.v !== WIRE_VERSION) return fail(OTHER_VERSION);
     const shape = Object.hasOwn(shapes, String(envelope.type)) ? shapes[envelope.type as T['type']] : undefined;
     if (shape === undefined || !shape(envelope)) return fail(MALFORMED);
-    if (envelope.type === 'entries') return ok(openEntries(envelope.entries as Uint8Array[]) as unknown as Decoded<T>);
+    if (envelope.type === 'entries') return ok(openEntries(envelope.entries as Uint8Array[]) as unknown as DecodedMessage<T>);
     const { v: _v, ...rest } = envelope;
-    return ok({ message: rest as unknown as T, refusedEntries: 0 });
+    return ok({ message: rest as unknown as T, rejectedEntries: 0 });
   };
 
   return {

@@ -4,24 +4,24 @@
 
 import type { Capabilities, EntryBodies, EntryDraft, EntryKind, NodeRole, RosterMember } from '../core/messages.ts';
 
-interface Roled {
+interface WithRole {
   readonly role: NodeRole;
   readonly capabilities: Capabilities;
 }
-type Wired<T extends Roled> = Omit<T, 'role'> & { readonly load: boolean };
-export type WireHello = Wired<EntryBodies['hello']>;
-export type WireMember = Wired<RosterMember>;
+type WireForm<T extends WithRole> = Omit<T, 'role'> & { readonly load: boolean };
+export type WireHello = WireForm<EntryBodies['hello']>;
+export type WireMember = WireForm<RosterMember>;
 type WireRoster = Omit<EntryBodies['roster'], 'add'> & { readonly add: readonly WireMember[] };
 
 const SCOUT = 'scout';
 
-function wired<T extends Roled>({ role, ...rest }: T): Wired<T> {
+function toWireForm<T extends WithRole>({ role, ...rest }: T): WireForm<T> {
   const { capabilities } = rest;
   if (role !== 'scout') return { ...rest, load: role === 'load' };
   return { ...rest, load: false, capabilities: { ...capabilities, types: [SCOUT, ...capabilities.types] } };
 }
 
-function roled<T extends WireHello | WireMember>({ load, ...rest }: T): Omit<T, 'load'> & Roled {
+function fromWireForm<T extends WireHello | WireMember>({ load, ...rest }: T): Omit<T, 'load'> & WithRole {
   const { capabilities } = rest;
   const [first, ...types] = capabilities.types;
   if (load || first !== SCOUT) return { ...rest, role: load ? 'load' : 'witness' };
@@ -30,15 +30,15 @@ function roled<T extends WireHello | WireMember>({ load, ...rest }: T): Omit<T, 
 
 /** Returns an entry's body in the form that is hashed, signed and sent. */
 export function wireBodyOf({ kind, body }: EntryDraft): unknown {
-  if (kind === 'hello') return wired(body);
-  if (kind === 'roster') return { ...body, add: body.add.map(wired) };
+  if (kind === 'hello') return toWireForm(body);
+  if (kind === 'roster') return { ...body, add: body.add.map(toWireForm) };
   return body;
 }
 
 /** Converts a validated wire body to its in-memory form. */
-export function bodyOf(kind: EntryKind, body: unknown): unknown {
-  if (kind === 'hello') return roled(body as WireHello);
+export function fromWireBody(kind: EntryKind, body: unknown): unknown {
+  if (kind === 'hello') return fromWireForm(body as WireHello);
   if (kind !== 'roster') return body;
   const roster = body as WireRoster;
-  return { ...roster, add: roster.add.map(roled) };
+  return { ...roster, add: roster.add.map(fromWireForm) };
 }

@@ -3,24 +3,24 @@
 // caller supplies the keys.
 
 import { encode as encodeCbor } from '@ipld/dag-cbor';
-import { type Order, type SignedOrder, WIRE_VERSION } from '../core/messages.ts';
-import { orderShape } from './entry-shapes.ts';
+import { type OperatorCommand, type SignedCommand, WIRE_VERSION } from '../core/messages.ts';
+import { commandShape } from './entry-shapes.ts';
 
 /** Returns the bytes that the operator's signature covers. */
-export function orderBytes(swarmId: string, order: Order): Uint8Array {
+export function commandBytes(swarmId: string, order: OperatorCommand): Uint8Array {
   return new Uint8Array(Buffer.concat([Buffer.from(`quilt order ${WIRE_VERSION} ${swarmId}\n`), encodeCbor(order)]));
 }
 
-export function signOrder(swarmId: string, order: Order, sign: (bytes: Uint8Array) => Uint8Array): SignedOrder {
-  return { order, signature: sign(orderBytes(swarmId, order)) };
+export function signCommand(swarmId: string, order: OperatorCommand, sign: (bytes: Uint8Array) => Uint8Array): SignedCommand {
+  return { order, signature: sign(commandBytes(swarmId, order)) };
 }
 
 /** Never throws, because commands arrive from control sockets and peers. */
-export function isSignedOrder(
+export function isSignedCommand(
   swarmId: string,
-  signed: SignedOrder,
+  signed: SignedCommand,
   verify: (bytes: Uint8Array, signature: Uint8Array) => boolean,
 ): boolean {
-  if (typeof signed !== 'object' || signed === null || !orderShape(signed.order)) return false;
-  return verify(orderBytes(swarmId, signed.order), signed.signature);
+  if (typeof signed !== 'object' || signed === null || !commandShape(signed.order)) return false;
+  return verify(commandBytes(swarmId, signed.order), signed.signature);
 }

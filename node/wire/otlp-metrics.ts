@@ -3,8 +3,8 @@
 // enums are numbers. It uses cumulative temporality since the node's start and explicit-bucket histograms, with the
 // node as the resource.
 
-import { type Family, type FamilySeries, NODE_INFO, sumOf } from '../report/metric-families.ts';
-import type { Label } from '../report/metric-names.ts';
+import { type FamilySeries, histogramSumOf, type MetricFamily, NODE_INFO } from '../report/metric-families.ts';
+import type { MetricLabel } from '../report/metric-names.ts';
 import type { MetricSnapshot } from '../report/metric-snapshot.ts';
 
 const CUMULATIVE = 2;
@@ -16,13 +16,14 @@ interface Attribute {
   readonly value: { readonly stringValue: string };
 }
 
-const attributesOf = (labels: readonly Label[]): Attribute[] => labels.map(([key, value]) => ({ key, value: { stringValue: value } }));
+const attributesOf = (labels: readonly MetricLabel[]): Attribute[] =>
+  labels.map(([key, value]) => ({ key, value: { stringValue: value } }));
 /** Written as a string, because it has more digits than a float can hold. */
 const nanos = (wallMs: number): string => `${Math.floor(wallMs)}000000`;
 
 /** Returns the resource attributes: OpenTelemetry's standard ones, plus `quilt.*`. */
 function resourceOf({ source, run, version }: MetricSnapshot): Attribute[] {
-  const labels: Label[] = [
+  const labels: MetricLabel[] = [
     ['service.name', 'quilt-swarm'],
     ['service.version', version],
     ['service.instance.id', source.id],
@@ -38,11 +39,11 @@ function resourceOf({ source, run, version }: MetricSnapshot): Attribute[] {
  * The node's labels are repeated on each point, because receivers that store resources in a separate table would
  * otherwise not show them.
  */
-function pointOf(cell: FamilySeries, base: readonly Label[], times: object): object {
+function pointOf(cell: FamilySeries, base: readonly MetricLabel[], times: object): object {
   return { attributes: attributesOf([...base, ...cell.labels]), ...times };
 }
 
-function metricOf(family: Family, base: readonly Label[], times: object): object {
+function metricOf(family: MetricFamily, base: readonly MetricLabel[], times: object): object {
   const head = { name: family.name, description: family.help, unit: UNIT_OF[family.unit] ?? '1' };
   const cells = [...family.series.values()];
   const numbers = (): object[] => cells.map((cell) => ({ ...pointOf(cell, base, times), asDouble: cell.value }));
@@ -52,8 +53,8 @@ function metricOf(family: Family, base: readonly Label[], times: object): object
     const { buckets } = cell;
     if (buckets === null) return [];
     const bucketCounts = buckets.counts.map(String);
-    const figures = { count: String(buckets.count), sum: sumOf(family, buckets), bucketCounts, explicitBounds: family.bounds };
-    return [{ ...pointOf(cell, base, times), ...figures }];
+    const stats = { count: String(buckets.count), sum: histogramSumOf(family, buckets), bucketCounts, explicitBounds: family.bounds };
+    return [{ ...pointOf(cell, base, times), ...stats }];
   });
   return { ...head, histogram: { aggregationTemporality: CUMULATIVE, dataPoints } };
 }
@@ -80,10 +81,10 @@ export function otlpMetrics(snapshot: MetricSnapshot): object {
 }
 
 /** Parses a partial success response. Returns null if all points were accepted or the response is not understood. */
-export function otlpRejection(answer: string): { readonly points: number; readonly why: string } | null {
+export function otlpRejection(response: string): { readonly points: number; readonly why: string } | null {
   let parsed: unknown;
   try {
-    parsed = JSON.parse(answer);
+    parsed = JSON.parse(response);
   } catch {
     return null;
   }

@@ -20,7 +20,7 @@ export interface CapturedStream {
   readonly packets: readonly CapturedRtp[];
 }
 
-export interface StreamChoice {
+export interface RtpStreamFilter {
   readonly ssrc?: number;
   /** Source or destination port. */
   readonly port?: number;
@@ -50,7 +50,7 @@ interface RtpPacket extends CapturedDatagram {
 const fail = (kind: CaptureFailureKind, detail: string): StreamResult => ({ ok: false, failure: { kind, detail } });
 
 /** Returns the largest stream in a capture file that matches `choice`. Never throws. */
-export function readRtpStream(bytes: Uint8Array, choice: StreamChoice = {}): StreamResult {
+export function readRtpStream(bytes: Uint8Array, choice: RtpStreamFilter = {}): StreamResult {
   const capture = readPcap(bytes);
   if (!capture.ok) return capture;
   const datagrams = capture.frames.map(datagramOf).filter((datagram) => datagram !== null);
@@ -75,11 +75,11 @@ export function readRtpStream(bytes: Uint8Array, choice: StreamChoice = {}): Str
   // A single packet has no rate, and stray datagrams often look like RTP.
   if (largest === undefined || largest.length < 2) return fail('no-rtp', `no matching RTP stream in ${datagrams.length} datagrams`);
   // Truncation of other packets does not matter.
-  if (largest.some(({ isCut }) => isCut)) return fail('snapped', 'packets of the stream were truncated; capture with -s 0');
+  if (largest.some(({ isTruncated }) => isTruncated)) return fail('snapped', 'packets of the stream were truncated; capture with -s 0');
   return { ok: true, stream: streamOf(largest) };
 }
 
-function fits({ ssrc, payloadType, sourcePort, destinationPort }: RtpPacket, choice: StreamChoice): boolean {
+function fits({ ssrc, payloadType, sourcePort, destinationPort }: RtpPacket, choice: RtpStreamFilter): boolean {
   if (choice.ssrc !== undefined && choice.ssrc !== ssrc) return false;
   if (choice.payloadType !== undefined && choice.payloadType !== payloadType) return false;
   if (choice.isVideo === true && payloadType < VIDEO_TYPE_FIRST) return false;

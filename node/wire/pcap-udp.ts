@@ -10,7 +10,7 @@ export interface CapturedDatagram {
   readonly destinationPort: number;
   readonly payload: Uint8Array;
   /** Whether the payload is truncated. */
-  readonly isCut?: boolean;
+  readonly isTruncated?: boolean;
 }
 
 /** The supported link types (see tcpdump.org), each with its header size and the offset of its EtherType, if any. */
@@ -42,7 +42,7 @@ const uint16 = (bytes: Uint8Array, at: number): number => ((bytes[at] ?? 0) << 8
 export const isKnownLinkType = (linkType: number): boolean => LINK_HEADERS.has(linkType);
 
 /** Returns the UDP datagram of a frame, or null. */
-export function datagramOf({ atMs, linkType, bytes, isCut }: CapturedFrame): CapturedDatagram | null {
+export function datagramOf({ atMs, linkType, bytes, isTruncated }: CapturedFrame): CapturedDatagram | null {
   const header = LINK_HEADERS.get(linkType);
   if (header === undefined) return null;
   let start = header.bytes;
@@ -55,9 +55,9 @@ export function datagramOf({ atMs, linkType, bytes, isCut }: CapturedFrame): Cap
   if (udp === null || udp.length < UDP_HEADER_BYTES) return null;
   const length = uint16(udp, 4);
   const isWhole = length <= udp.length;
-  if (length < UDP_HEADER_BYTES || !(isWhole || isCut)) return null;
+  if (length < UDP_HEADER_BYTES || !(isWhole || isTruncated)) return null;
   const datagram = { atMs, sourcePort: uint16(udp, 0), destinationPort: uint16(udp, 2), payload: udp.subarray(UDP_HEADER_BYTES, length) };
-  return isWhole ? datagram : { ...datagram, isCut: true };
+  return isWhole ? datagram : { ...datagram, isTruncated: true };
 }
 
 /** Returns the IP payload if it is unfragmented UDP. */

@@ -11,7 +11,7 @@ export interface CapturedFrame {
   readonly linkType: number;
   readonly bytes: Uint8Array;
   /** Whether the capture's snapshot length truncated it. */
-  readonly isCut?: boolean;
+  readonly isTruncated?: boolean;
 }
 
 export type PcapFailureKind = 'not-pcap' | 'version' | 'garbage' | 'too-many';
@@ -22,7 +22,7 @@ export type PcapResult =
 
 /** Limited because a media script keeps every packet in memory. */
 const FRAME_COUNT_MAX = 2_000_000;
-const UNPACKED_BYTES_MAX = 128 * 1024 * 1024;
+const DECOMPRESSED_BYTES_MAX = 128 * 1024 * 1024;
 /** The maximum packet size that libpcap accepts. */
 const FRAME_BYTES_MAX = 262_144;
 
@@ -35,10 +35,10 @@ class PcapError extends Error {
 }
 
 /** Decompresses a gzipped capture, as Wireshark does. The last four bytes hold the uncompressed size. */
-function unpacked(bytes: Uint8Array): Uint8Array {
+function decompress(bytes: Uint8Array): Uint8Array {
   if (bytes[0] !== 0x1f || bytes[1] !== 0x8b) return bytes;
   const size = new DataView(bytes.buffer, bytes.byteOffset, bytes.length).getUint32(bytes.length - 4, true);
-  if (size > UNPACKED_BYTES_MAX) throw new PcapError('garbage', `${size} bytes when decompressed, which exceeds the limit`);
+  if (size > DECOMPRESSED_BYTES_MAX) throw new PcapError('garbage', `${size} bytes when decompressed, which exceeds the limit`);
   try {
     return gunzipSync(bytes);
   } catch (error) {
@@ -49,7 +49,7 @@ function unpacked(bytes: Uint8Array): Uint8Array {
 /** Reads a capture file. Never throws. */
 export function readPcap(bytes: Uint8Array): PcapResult {
   try {
-    return { ok: true, frames: readFrames(unpacked(bytes)) };
+    return { ok: true, frames: readFrames(decompress(bytes)) };
   } catch (error) {
     if (!(error instanceof PcapError)) throw error;
     return { ok: false, failure: { kind: error.kind, detail: error.message } };
@@ -69,7 +69,7 @@ function readFrames(bytes: Uint8Array): CapturedFrame[] {
     case 0x4d3cb2a1:
       return readClassic(view, false, 1e-6);
     case SECTION_HEADER:
-      return readNextGeneration(view);
+      return readPcapng(view);
     default:
       throw new PcapError('not-pcap', 'has neither a pcap nor a pcapng header');
   }
@@ -77,9 +77,9 @@ function readFrames(bytes: Uint8Array): CapturedFrame[] {
 
 const bytesAt = (view: DataView, at: number, length: number): Uint8Array => new Uint8Array(view.buffer, view.byteOffset + at, length);
 
-function add(frames: CapturedFrame[], frame: Omit<CapturedFrame, 'isCut'>, wireBytes: number): void {
+function add(frames: CapturedFrame[], frame: Omit<CapturedFrame, 'isTruncated'>, wireBytes: number): void {
   if (frames.length === FRAME_COUNT_MAX) throw new PcapError('too-many', `more than ${FRAME_COUNT_MAX} packets`);
-  frames.push(frame.bytes.length < wireBytes ? { ...frame, isCut: true } : frame);
+  frames.push(frame.bytes.length < wireBytes ? { ...frame, isTruncated: true } : frame);
 }
 
 /** `fractionMs` is the unit of the fractional time field, in milliseconds. */
@@ -113,7 +113,7 @@ interface CaptureInterface {
   readonly unitMs: number;
 }
 
-function readNextGeneration(view: DataView): CapturedFrame[] {
+function readPcapng(view: DataView): CapturedFrame[] {
   const frames: CapturedFrame[] = [];
   let interfaces: CaptureInterface[] = [];
   let isLittle = true;

@@ -2,8 +2,8 @@
 // (https://prometheus.io/docs/instrumenting/exposition_formats, https://prometheus.io/docs/specs/om/open_metrics_spec).
 // The two differ in the name on a counter's TYPE line, UNIT lines, HELP escaping, and the EOF marker.
 
-import { type Family, NODE_INFO } from '../report/metric-families.ts';
-import type { Label } from '../report/metric-names.ts';
+import { type MetricFamily, NODE_INFO } from '../report/metric-families.ts';
+import type { MetricLabel } from '../report/metric-names.ts';
 import { type MetricSnapshot, numberText, samplesOf, sourceLabels } from '../report/metric-snapshot.ts';
 
 export const TEXT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
@@ -11,31 +11,31 @@ export const OPEN_METRICS_TYPE = 'application/openmetrics-text; version=1.0.0; c
 
 const escapeValue = (text: string): string => text.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n');
 
-function escapeHelp(text: string, isOpen: boolean): string {
-  return isOpen ? escapeValue(text) : text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n');
+function escapeHelp(text: string, isOpenMetrics: boolean): string {
+  return isOpenMetrics ? escapeValue(text) : text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n');
 }
 
-const labelText = (labels: readonly Label[]): string =>
+const labelText = (labels: readonly MetricLabel[]): string =>
   labels.length === 0 ? '' : `{${labels.map(([name, value]) => `${name}="${escapeValue(value)}"`).join(',')}}`;
 
-function familyText(family: Family, base: readonly Label[], isOpen: boolean): string {
-  const name = family.type === 'counter' && !isOpen ? `${family.name}_total` : family.name;
-  const lines = [`# HELP ${name} ${escapeHelp(family.help, isOpen)}`, `# TYPE ${name} ${family.type}`];
-  if (isOpen && family.unit !== '') lines.push(`# UNIT ${name} ${family.unit}`);
+function familyText(family: MetricFamily, base: readonly MetricLabel[], isOpenMetrics: boolean): string {
+  const name = family.type === 'counter' && !isOpenMetrics ? `${family.name}_total` : family.name;
+  const lines = [`# HELP ${name} ${escapeHelp(family.help, isOpenMetrics)}`, `# TYPE ${name} ${family.type}`];
+  if (isOpenMetrics && family.unit !== '') lines.push(`# UNIT ${name} ${family.unit}`);
   for (const sample of samplesOf(family)) lines.push(`${sample.name}${labelText([...base, ...sample.labels])} ${numberText(sample.value)}`);
   return `${lines.join('\n')}\n`;
 }
 
 /** Always present, so that the page is never empty and an idle node is visibly alive. */
-function infoText({ version }: MetricSnapshot, base: readonly Label[]): string {
+function infoText({ version }: MetricSnapshot, base: readonly MetricLabel[]): string {
   const labels = labelText([...base, ['version', version]]);
   return `# HELP ${NODE_INFO} this node\n# TYPE ${NODE_INFO} gauge\n${NODE_INFO}${labels} 1\n`;
 }
 
 /** Each exported name appears in exactly one group of lines, as both formats require. */
-export function prometheusText(snapshot: MetricSnapshot, isOpen: boolean): string {
+export function prometheusText(snapshot: MetricSnapshot, isOpenMetrics: boolean): string {
   const base = sourceLabels(snapshot);
   const parts = [infoText(snapshot, base)];
-  for (const family of snapshot.families) if (family.series.size > 0) parts.push(familyText(family, base, isOpen));
-  return `${parts.join('')}${isOpen ? '# EOF\n' : ''}`;
+  for (const family of snapshot.families) if (family.series.size > 0) parts.push(familyText(family, base, isOpenMetrics));
+  return `${parts.join('')}${isOpenMetrics ? '# EOF\n' : ''}`;
 }

@@ -4,8 +4,8 @@
 // node for another five minutes.
 
 import { NODE_INFO } from '../report/metric-families.ts';
-import type { Label } from '../report/metric-names.ts';
-import { type MetricSnapshot, type Sample, samplesOf, sourceLabels } from '../report/metric-snapshot.ts';
+import type { MetricLabel } from '../report/metric-names.ts';
+import { type MetricSample, type MetricSnapshot, samplesOf, sourceLabels } from '../report/metric-snapshot.ts';
 import { createProtobufWriter } from './protobuf-writer.ts';
 import { snappyBlock } from './snappy.ts';
 
@@ -25,7 +25,7 @@ const TIME_SERIES = { labels: 1, samples: 2 } as const;
 const LABEL = { name: 1, value: 2 } as const;
 const SAMPLE = { value: 1, timestamp: 2 } as const;
 
-function labelBytes([name, value]: Label): Uint8Array {
+function labelBytes([name, value]: MetricLabel): Uint8Array {
   const writer = createProtobufWriter();
   writer.text(LABEL.name, name);
   writer.text(LABEL.value, value);
@@ -40,7 +40,7 @@ function sampleBytes(value: number | bigint, wallMs: number): Uint8Array {
   return writer.finish();
 }
 
-function seriesBytes(sample: Sample, base: readonly Label[], wallMs: number, isLast: boolean): Uint8Array {
+function seriesBytes(sample: MetricSample, base: readonly MetricLabel[], wallMs: number, isLast: boolean): Uint8Array {
   const labels = [['__name__', sample.name] as const, ...base, ...sample.labels].filter(([, value]) => value !== '');
   labels.sort(([left], [right]) => (left < right ? -1 : 1));
   const writer = createProtobufWriter();
@@ -50,14 +50,14 @@ function seriesBytes(sample: Sample, base: readonly Label[], wallMs: number, isL
   return writer.finish();
 }
 
-function* allSamples(snapshot: MetricSnapshot): Generator<Sample, void, undefined> {
+function* allSamples(snapshot: MetricSnapshot): Generator<MetricSample, void, undefined> {
   yield { name: NODE_INFO, labels: [['version', snapshot.version]], value: 1 };
   for (const family of snapshot.families) yield* samplesOf(family);
 }
 
 /** Returns the request bodies in send order. `isLast` marks this node's final snapshot. */
 export function remoteWriteBodies(snapshot: MetricSnapshot, isLast: boolean): Uint8Array[] {
-  const base: Label[] = [...sourceLabels(snapshot), ['instance', snapshot.source.id], ['job', 'quilt-swarm']];
+  const base: MetricLabel[] = [...sourceLabels(snapshot), ['instance', snapshot.source.id], ['job', 'quilt-swarm']];
   const wallMs = Math.floor(snapshot.wallMs);
   const bodies: Uint8Array[] = [];
   let writer = createProtobufWriter();

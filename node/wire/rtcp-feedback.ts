@@ -31,7 +31,7 @@ export interface FeedbackListener {
 export function readFeedback({ packetType, count, body }: Extract<RtcpPacket, { type: 'unknown' }>, listener: FeedbackListener): void {
   if (body.length < 8) return;
   const ssrc = read32(body, 4) >>> 0;
-  if (packetType === TRANSPORT && count === ARRIVALS) readArrivals(body, listener);
+  if (packetType === TRANSPORT && count === ARRIVALS) readTransportFeedback(body, listener);
   else if (packetType === TRANSPORT && count === NACK) readNacks(body, ssrc, listener);
   else if (packetType !== PAYLOAD) return;
   else if (count === PLI) listener.keyRequest(ssrc);
@@ -53,37 +53,37 @@ const statusCount = (chunk: number): number => (chunk < 0x8000 ? chunk & 0x1fff 
 const statusOf = (chunk: number, index: number): number =>
   chunk < 0x8000 ? chunk >> 13 : chunk < 0xc000 ? (chunk >> (13 - index)) & 1 : (chunk >> (12 - 2 * index)) & 3;
 
-function readArrivals(body: Uint8Array, listener: FeedbackListener): void {
+function readTransportFeedback(body: Uint8Array, listener: FeedbackListener): void {
   if (body.length < 18) return;
   const first = read16(body, 8);
   const count = read16(body, 10);
   let deltaAt = 16;
-  for (let told = 0; told < count; deltaAt += 2) {
+  for (let reported = 0; reported < count; deltaAt += 2) {
     if (count > STATUSES_MAX || deltaAt + 2 > body.length) return;
-    told += statusCount(read16(body, deltaAt));
+    reported += statusCount(read16(body, deltaAt));
   }
   let atMs = read24(body, 12) * REFERENCE_MS;
-  for (let chunkAt = 16, told = 0; told < count; chunkAt += 2) {
+  for (let chunkAt = 16, reported = 0; reported < count; chunkAt += 2) {
     const chunk = read16(body, chunkAt);
-    for (let index = 0; index < statusCount(chunk) && told < count; index++, told++) {
+    for (let index = 0; index < statusCount(chunk) && reported < count; index++, reported++) {
       const status = statusOf(chunk, index);
       if (status === 3 || deltaAt + status > body.length) return;
       if (status > 0) atMs += (status === 1 ? (body[deltaAt] as number) : (read16(body, deltaAt) << 16) >> 16) / DELTAS_PER_MS;
       deltaAt += status;
-      listener.arrival((first + told) & 0xffff, status === 0 ? Number.NaN : atMs);
+      listener.arrival((first + reported) & 0xffff, status === 0 ? Number.NaN : atMs);
     }
   }
 }
 
 /** The SSRCs of the feedback's sender and of the media source. */
-export interface Between {
+export interface FeedbackSsrcs {
   readonly from: number;
   readonly about: number;
 }
 
 const BODY_AT = 12;
 
-function finish(into: Uint8Array, at: number, end: number, packetType: number, format: number, { from, about }: Between): number {
+function finish(into: Uint8Array, at: number, end: number, packetType: number, format: number, { from, about }: FeedbackSsrcs): number {
   const padding = (at - end) & 3;
   for (let index = 1; index <= padding; index++) into[end + index - 1] = index === padding ? padding : 0;
   into[at] = (padding > 0 ? 0xa0 : 0x80) | format;
@@ -93,7 +93,7 @@ function finish(into: Uint8Array, at: number, end: number, packetType: number, f
 }
 
 /** `sequences` must be increasing, extended beyond 16 bits where they wrap. Needs at most four bytes for each. */
-export function writeNacks(into: Uint8Array, at: number, between: Between, sequences: readonly number[]): number {
+export function writeNacks(into: Uint8Array, at: number, feedbackSsrcs: FeedbackSsrcs, sequences: readonly number[]): number {
   let end = at + BODY_AT;
   let first = Number.NEGATIVE_INFINITY;
   for (const sequence of sequences) {
@@ -103,13 +103,14 @@ export function writeNacks(into: Uint8Array, at: number, between: Between, seque
       end = write32(into, end, sequence << 16);
     }
   }
-  return finish(into, at, end, TRANSPORT, NACK, between);
+  return finish(into, at, end, TRANSPORT, NACK, feedbackSsrcs);
 }
 
-export const writePli = (into: Uint8Array, at: number, between: Between): number => finish(into, at, at + BODY_AT, PAYLOAD, PLI, between);
+export const writePli = (into: Uint8Array, at: number, feedbackSsrcs: FeedbackSsrcs): number =>
+  finish(into, at, at + BODY_AT, PAYLOAD, PLI, feedbackSsrcs);
 
 /** `number` is the sequence number of the request. */
-export function writeFir(into: Uint8Array, at: number, { from, about }: Between, number: number): number {
+export function writeFir(into: Uint8Array, at: number, { from, about }: FeedbackSsrcs, number: number): number {
   return finish(into, at, write32(into, write32(into, at + BODY_AT, about), number << 24), PAYLOAD, FIR, { from, about: 0 });
 }
 
@@ -121,7 +122,7 @@ export function writeRemb(into: Uint8Array, at: number, from: number, ssrcs: rea
   return finish(into, at, end, PAYLOAD, APPLICATION, { from, about: 0 });
 }
 
-export interface Arrivals {
+export interface TransportFeedback {
   /** The feedback packet count. */
   readonly number: number;
   readonly first: number;
@@ -131,7 +132,12 @@ export interface Arrivals {
 }
 
 /** Needs 24 bytes, plus at most 2.3 per packet. */
-export function writeArrivals(into: Uint8Array, at: number, between: Between, { number, first, count, timesMs }: Arrivals): number {
+export function writeTransportFeedback(
+  into: Uint8Array,
+  at: number,
+  feedbackSsrcs: FeedbackSsrcs,
+  { number, first, count, timesMs }: TransportFeedback,
+): number {
   let earliest = 0;
   while (Number.isNaN(timesMs[earliest])) earliest++;
   const reference = Math.floor((timesMs[earliest] as number) / REFERENCE_MS);
@@ -152,5 +158,5 @@ export function writeArrivals(into: Uint8Array, at: number, between: Between, { 
     }
     chunkAt = write16(into, chunkAt, chunk);
   }
-  return finish(into, at, end, TRANSPORT, ARRIVALS, between);
+  return finish(into, at, end, TRANSPORT, ARRIVALS, feedbackSsrcs);
 }

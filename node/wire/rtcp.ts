@@ -70,27 +70,27 @@ const utf8 = new TextDecoder();
  */
 export function parseRtcp(bytes: Uint8Array, form: 'compound' | 'reduced' = 'compound'): RtcpParseResult {
   const packets: RtcpPacket[] = [];
-  const refuse = (reason: RtcpFailure): RtcpParseResult => ({ ok: false, reason });
-  if (bytes.length < HEADER_BYTES + 4) return refuse('truncated');
+  const reject = (reason: RtcpFailure): RtcpParseResult => ({ ok: false, reason });
+  if (bytes.length < HEADER_BYTES + 4) return reject('truncated');
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   for (let at = 0; at < bytes.length; ) {
-    if (at + HEADER_BYTES > bytes.length) return refuse('length');
+    if (at + HEADER_BYTES > bytes.length) return reject('length');
     const first = view.getUint8(at);
     const packetType = view.getUint8(at + 1);
     const end = at + HEADER_BYTES + 4 * view.getUint16(at + 2);
-    if (first >> 6 !== 2) return refuse('version');
-    if (form === 'compound' && at === 0 && packetType !== SR && packetType !== RR) return refuse('first-type');
-    if (end > bytes.length) return refuse('length');
+    if (first >> 6 !== 2) return reject('version');
+    if (form === 'compound' && at === 0 && packetType !== SR && packetType !== RR) return reject('first-type');
+    if (end > bytes.length) return reject('length');
     let bodyEnd = end;
     if ((first & 0x20) !== 0) {
       const padding = view.getUint8(end - 1);
-      if (padding === 0 || padding > end - at - HEADER_BYTES) return refuse('padding');
-      if (form === 'compound' && (at === 0 || end !== bytes.length || padding % 4 !== 0)) return refuse('padding');
+      if (padding === 0 || padding > end - at - HEADER_BYTES) return reject('padding');
+      if (form === 'compound' && (at === 0 || end !== bytes.length || padding % 4 !== 0)) return reject('padding');
       bodyEnd -= padding;
     }
     const body = new DataView(bytes.buffer, bytes.byteOffset + at + HEADER_BYTES, bodyEnd - at - HEADER_BYTES);
     const packet = parseOne(packetType, first & 0x1f, body);
-    if (typeof packet === 'string') return refuse(packet);
+    if (typeof packet === 'string') return reject(packet);
     packets.push(packet);
     at = end;
   }

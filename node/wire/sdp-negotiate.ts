@@ -6,8 +6,8 @@
 
 import type { Direction, DtmfFormat, MediaDescription, SdpCodec, SdpCrypto, SessionDescription } from './sdp.ts';
 import {
+  buildDescription,
   cryptoLine,
-  describe,
   directionFrom,
   formatsOf,
   type LocalMedia,
@@ -20,13 +20,13 @@ import {
 import type { SrtpKey } from './srtp.ts';
 
 /** Why an m-line is not used. `unused`: port 0 already in the offer. `declined`: port 0 in the answer. */
-export type RejectReason = 'unused' | 'declined' | 'kind' | 'protocol' | 'codec' | 'security';
+export type MediaRejectReason = 'unused' | 'declined' | 'kind' | 'protocol' | 'codec' | 'security';
 
 export interface RejectedMedia {
   readonly isRejected: true;
   readonly kind: string;
   readonly index: number;
-  readonly reason: RejectReason;
+  readonly reason: MediaRejectReason;
 }
 
 export interface AcceptedMedia {
@@ -56,21 +56,21 @@ export interface AcceptedMedia {
   readonly ptimeMs: number | null;
 }
 
-export type AgreedMedia = RejectedMedia | AcceptedMedia;
+export type SdpMediaOutcome = RejectedMedia | AcceptedMedia;
 
 /**
  * Why a whole exchange fails. For an offer, it is the reason of its first line (respond with 488). An answer can also
  * fail to match the offer.
  */
-export type SdpRefusal = RejectReason | 'media-count' | 'media-kind';
+export type SdpRejection = MediaRejectReason | 'media-count' | 'media-kind';
 
-export type AnswerResult =
-  | { readonly ok: true; readonly answer: SessionDescription; readonly agreed: readonly AgreedMedia[] }
-  | { readonly ok: false; readonly refusal: SdpRefusal };
+export type SdpAnswerResult =
+  | { readonly ok: true; readonly answer: SessionDescription; readonly agreed: readonly SdpMediaOutcome[] }
+  | { readonly ok: false; readonly refusal: SdpRejection };
 
-export type ApplyResult =
-  | { readonly ok: true; readonly agreed: readonly AgreedMedia[] }
-  | { readonly ok: false; readonly refusal: SdpRefusal };
+export type ApplyAnswerResult =
+  | { readonly ok: true; readonly agreed: readonly SdpMediaOutcome[] }
+  | { readonly ok: false; readonly refusal: SdpRejection };
 
 const SUITE = 'AES_CM_128_HMAC_SHA1_80';
 const SUITE_KEY_BYTES = 30;
@@ -83,11 +83,11 @@ const PROTOCOLS: ReadonlyMap<string, { readonly isSecure: boolean }> = new Map([
 ]);
 
 /** c=0.0.0.0 is the legacy hold of RFC 2543. Nothing may be sent to it (RFC 3264, 8.4). */
-const isHeldTheOldWay = (media: MediaDescription): boolean => media.host === '0.0.0.0' || media.host === '::';
+const isLegacyHold = (media: MediaDescription): boolean => media.host === '0.0.0.0' || media.host === '::';
 
 /** Derives the local direction from the desired one and the peer's m-line. */
 function ourDirection(wanted: Direction, other: MediaDescription): Direction {
-  const maySend = receives(other.direction) && !isHeldTheOldWay(other);
+  const maySend = receives(other.direction) && !isLegacyHold(other);
   return directionFrom(sends(wanted) && maySend, receives(wanted) && sends(other.direction));
 }
 
@@ -95,9 +95,9 @@ function ourDirection(wanted: Direction, other: MediaDescription): Direction {
  * Answers an offer. The first acceptable m-line of each kind gets the local medium of that kind. Fails only if lines
  * were offered and none is acceptable. For a re-offer, `previous` is the last description that this side sent.
  */
-export function answerOffer(offer: SessionDescription, local: LocalSession, previous?: SessionDescription): AnswerResult {
+export function answerOffer(offer: SessionDescription, local: LocalSession, previous?: SessionDescription): SdpAnswerResult {
   const lines: MediaDescription[] = [];
-  const agreed: AgreedMedia[] = [];
+  const agreed: SdpMediaOutcome[] = [];
   const free = new Set(local.media.keys());
   for (const [index, offered] of offer.media.entries()) {
     const matched = offered.port === 0 ? 'unused' : match(offered, local, free);
@@ -111,12 +111,12 @@ export function answerOffer(offer: SessionDescription, local: LocalSession, prev
     lines.push(line);
     agreed.push(accepted(index, matched, line, offered));
   }
-  const refusal = refusalOf(agreed);
-  return refusal === null ? { ok: true, answer: describe(local, lines, previous), agreed } : { ok: false, refusal };
+  const refusal = rejectionOf(agreed);
+  return refusal === null ? { ok: true, answer: buildDescription(local, lines, previous), agreed } : { ok: false, refusal };
 }
 
 /** Returns null if any line was accepted or none was requested. */
-function refusalOf(agreed: readonly AgreedMedia[]): RejectReason | null {
+function rejectionOf(agreed: readonly SdpMediaOutcome[]): MediaRejectReason | null {
   if (agreed.some(({ isRejected }) => !isRejected)) return null;
   for (const media of agreed) if (media.isRejected && media.reason !== 'unused') return media.reason;
   return null;
@@ -130,7 +130,7 @@ interface Match {
   readonly sdes: SdpCrypto | null;
 }
 
-function match(offered: MediaDescription, local: LocalSession, free: ReadonlySet<number>): Match | RejectReason {
+function match(offered: MediaDescription, local: LocalSession, free: ReadonlySet<number>): Match | MediaRejectReason {
   const localIndex = [...free].find((index) => local.media[index]?.kind === offered.kind);
   if (localIndex === undefined) return 'kind';
   const media = local.media[localIndex] as LocalMedia;
@@ -215,9 +215,9 @@ function accepted(
  * used for sending, and codecs that were not offered are ignored. Fails if the lines do not match the offer or none is
  * accepted.
  */
-export function applyAnswer(offer: SessionDescription, answer: SessionDescription, local: LocalSession): ApplyResult {
+export function applyAnswer(offer: SessionDescription, answer: SessionDescription, local: LocalSession): ApplyAnswerResult {
   if (answer.media.length !== offer.media.length) return { ok: false, refusal: 'media-count' };
-  const agreed: AgreedMedia[] = [];
+  const agreed: SdpMediaOutcome[] = [];
   const free = new Set(local.media.keys());
   for (const [index, ours] of offer.media.entries()) {
     const theirs = answer.media[index] as MediaDescription;
@@ -228,11 +228,11 @@ export function applyAnswer(offer: SessionDescription, answer: SessionDescriptio
     if (typeof matched === 'string') agreed.push({ isRejected: true, kind: ours.kind, index, reason: matched });
     else agreed.push(accepted(index, matched, ours, theirs));
   }
-  const refusal = refusalOf(agreed);
+  const refusal = rejectionOf(agreed);
   return refusal === null ? { ok: true, agreed } : { ok: false, refusal };
 }
 
-function matchAnswer(ours: MediaDescription, theirs: MediaDescription, localIndex: number, local: LocalSession): Match | RejectReason {
+function matchAnswer(ours: MediaDescription, theirs: MediaDescription, localIndex: number, local: LocalSession): Match | MediaRejectReason {
   if (theirs.port === 0) return 'declined';
   const isSecure = PROTOCOLS.get(ours.protocol)?.isSecure ?? false;
   if (PROTOCOLS.get(theirs.protocol)?.isSecure !== isSecure) return 'protocol';

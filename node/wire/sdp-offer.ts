@@ -52,7 +52,7 @@ export function directionFrom(isSending: boolean, isReceiving: boolean): Directi
  * Returns the session with every line on hold: this side stops receiving but keeps sending, as with music on hold. The
  * re-offer is `makeOffer(onHold(local), ours)`.
  */
-export function held(local: LocalSession): LocalSession {
+export function onHold(local: LocalSession): LocalSession {
   return { ...local, media: local.media.map((media) => ({ ...media, direction: directionFrom(sends(media.direction), false) })) };
 }
 
@@ -65,7 +65,7 @@ export function held(local: LocalSession): LocalSession {
 export function makeOffer(local: LocalSession, previous?: SessionDescription): SessionDescription {
   const { host, media: wanted } = local;
   if (previous === undefined)
-    return describe(
+    return buildDescription(
       local,
       wanted.map((media) => offerLine(media, host)),
     );
@@ -77,11 +77,11 @@ export function makeOffer(local: LocalSession, previous?: SessionDescription): S
     const { port, ssrc, cname = null, direction } = media;
     return { ...line, host, port, rtcp: rtcpOf(media), ssrc, cname, direction };
   });
-  return describe(local, lines, previous);
+  return buildDescription(local, lines, previous);
 }
 
 /** Builds a local description from these lines. If it replaces `previous` and differs from it, it gets the next version. */
-export function describe(local: LocalSession, media: MediaDescription[], previous?: SessionDescription): SessionDescription {
+export function buildDescription(local: LocalSession, media: MediaDescription[], previous?: SessionDescription): SessionDescription {
   const { originUser = '-', sessionId, host } = local;
   const description = { originUser, sessionId, sessionVersion: '1', host, media };
   if (previous === undefined) return description;

@@ -4,7 +4,7 @@
 
 import { type MediaDescription as SplitMedia, parse as splitLines } from 'sdp-transform';
 import { EXTENSIONS, type ExtensionIds, type ExtensionName, NO_EXTENSIONS } from './rtp-extensions.ts';
-import { integer, readFormats, type SdpCodec, writeCodec } from './sdp.ts';
+import { parseSdpInteger, readFormats, type SdpCodec, writeCodec } from './sdp.ts';
 
 export interface RtcCodec extends SdpCodec {
   /** `nack`, `nack pli`, `ccm fir`, `goog-remb`, `transport-cc`. */
@@ -60,7 +60,7 @@ export interface RtcDescription {
   readonly sections: readonly RtcSection[];
 }
 
-export interface RtcRefusal {
+export interface RtcSdpRejection {
   readonly cause: 'sdp-garbage' | 'sdp-too-large' | 'sdp-refused' | 'sdp-no-ice' | 'sdp-no-fingerprint' | 'sdp-no-bundle';
   readonly detail: string;
 }
@@ -74,16 +74,16 @@ const LINE_CHARACTERS_MAX = 1_000;
 const CANDIDATES_MAX = 100;
 const FINGERPRINTS_MAX = 8;
 /** The library tries sixty patterns per line, so it is given only the lines that are needed. */
-const READ =
+const RELEVANT_LINE =
   /^(?:[mb]=|a=(?:rtpmap|fmtp|rtcp-fb|rtcp-rsize|extmap:|setup|mid|msid:|send|recv|inactive|ice-|ssrc|rid|simulcast|bundle-only))/;
 const NAMES = new Map(Object.entries(EXTENSIONS).map(([name, uri]) => [uri as string, name as ExtensionName]));
 
-export function readRtcDescription(text: string): RtcDescription | RtcRefusal {
+export function readRtcDescription(text: string): RtcDescription | RtcSdpRejection {
   if (text.length > CHARACTERS_MAX) return { cause: 'sdp-too-large', detail: `${text.length} characters` };
   if (!/^\s*v=0[\r\n]/.test(text)) return { cause: 'sdp-garbage', detail: `does not begin with v=0: ${JSON.stringify(text.slice(0, 60))}` };
   const lines = text.split(/[\r\n]+/).filter(({ length }) => length <= LINE_CHARACTERS_MAX);
   if (lines.length > LINES_MAX) return { cause: 'sdp-too-large', detail: `${lines.length} lines` };
-  const session = splitLines(lines.filter((line) => READ.test(line)).join('\n'));
+  const session = splitLines(lines.filter((line) => RELEVANT_LINE.test(line)).join('\n'));
   const { media } = session;
   if (media.length > SECTIONS_MAX) return { cause: 'sdp-too-large', detail: `${media.length} m-lines, more than ${SECTIONS_MAX}` };
   if (media.length === 0 || media.some(({ type }) => typeof type !== 'string'))
@@ -127,9 +127,9 @@ function readSection(lines: SplitMedia, index: number, session: ReturnType<typeo
   const extensions = { ...NO_EXTENSIONS };
   for (const extension of [...(session.ext ?? []).slice(0, 255), ...(lines.ext ?? [])]) {
     const name = NAMES.get(extension.uri);
-    if (name !== undefined && extension['encrypt-uri'] === undefined) extensions[name] = integer(extension.value, 255) ?? 0;
+    if (name !== undefined && extension['encrypt-uri'] === undefined) extensions[name] = parseSdpInteger(extension.value, 255) ?? 0;
   }
-  const limitOf = (wanted: string): number => integer(lines.bandwidth?.find(({ type }) => type === wanted)?.limit, 2 ** 32) ?? 0;
+  const limitOf = (wanted: string): number => parseSdpInteger(lines.bandwidth?.find(({ type }) => type === wanted)?.limit, 2 ** 32) ?? 0;
   const stream = lines.msid?.[0]?.id ?? lines.ssrcs?.find(({ attribute }) => attribute === 'cname')?.value;
   const { rids, simulcast } = lines;
   const paused = String(simulcast?.list1).match(/(?<=~)[\w-]+/g) ?? [];
@@ -170,8 +170,8 @@ function readCodecs(lines: SplitMedia): RtcCodec[] {
 
 function readSource({ ssrcs, ssrcGroups }: SplitMedia): RtcSource | null {
   const [first, second] = String(ssrcGroups?.find(({ semantics }) => semantics === 'FID')?.ssrcs ?? ssrcs?.[0]?.id).split(' ');
-  const ssrc = integer(first, 0xffff_ffff);
-  return ssrc === null ? null : { ssrc, repairSsrc: integer(second, 0xffff_ffff) };
+  const ssrc = parseSdpInteger(first, 0xffff_ffff);
+  return ssrc === null ? null : { ssrc, repairSsrc: parseSdpInteger(second, 0xffff_ffff) };
 }
 
 /** Repeats the transport on every m-line, as browsers do. The first one carries the candidates. */

@@ -129,7 +129,7 @@ class SdpError extends Error {
 }
 
 /** Returns an integer from 0 to `max`, or null. sdp-transform converts digits to a number, but leaves overlong ones as a string. */
-export function integer(value: unknown, max: number): number | null {
+export function parseSdpInteger(value: unknown, max: number): number | null {
   const number = typeof value === 'number' ? value : typeof value === 'string' && /^\d{1,10}$/.test(value) ? Number(value) : -1;
   return Number.isInteger(number) && number >= 0 && number <= max ? number : null;
 }
@@ -177,11 +177,11 @@ function readMedia(lines: SplitMedia, sessionHost: string | null, sessionDirecti
   if (typeof lines.type !== 'string' || lines.payloads === undefined || lines.payloads === '') {
     throw new SdpError('bad-media', 'an m= line that is not "media port protocol formats"');
   }
-  const port = integer(lines.port, 65_535);
+  const port = parseSdpInteger(lines.port, 65_535);
   if (port === null) throw new SdpError('bad-port', `m=${lines.type} ${String(lines.port).slice(0, 20)}`);
   const host = lines.connection === undefined ? sessionHost : readHost(lines.connection.ip);
   if (host === null && port !== 0) throw new SdpError('bad-connection', `no unicast address for m=${lines.type}`);
-  const ssrc = integer(lines.ssrcs?.[0]?.id, 0xffff_ffff);
+  const ssrc = parseSdpInteger(lines.ssrcs?.[0]?.id, 0xffff_ffff);
   const cname = ssrc === null ? undefined : lines.ssrcs?.find(({ id, attribute }) => id === ssrc && attribute === 'cname')?.value;
   return {
     kind: lines.type,
@@ -203,7 +203,7 @@ function readMedia(lines: SplitMedia, sessionHost: string | null, sessionDirecti
 
 function readRtcp(rtcp: SplitMedia['rtcp']): MediaDescription['rtcp'] {
   if (rtcp === undefined) return null;
-  const port = integer(rtcp.port, 65_535);
+  const port = parseSdpInteger(rtcp.port, 65_535);
   if (port === null) throw new SdpError('bad-port', `a=rtcp:${String(rtcp.port).slice(0, 20)}`);
   return { port, host: readHost(rtcp.address) };
 }
@@ -213,16 +213,16 @@ export function readFormats(lines: SplitMedia): Pick<MediaDescription, 'codecs' 
   const dtmf: DtmfFormat[] = [];
   const seen = new Set<number>();
   for (const word of String(lines.payloads).split(' ')) {
-    const payloadType = integer(word, 127);
+    const payloadType = parseSdpInteger(word, 127);
     if (payloadType === null || seen.has(payloadType)) continue;
     seen.add(payloadType);
     const map = lines.rtp.find(({ payload }) => payload === payloadType);
     const name = map === undefined ? STATIC_FORMATS.get(payloadType)?.name : String(map.codec);
-    const clockRateHz = map === undefined ? STATIC_FORMATS.get(payloadType)?.clockRateHz : integer(map.rate, 1_000_000);
+    const clockRateHz = map === undefined ? STATIC_FORMATS.get(payloadType)?.clockRateHz : parseSdpInteger(map.rate, 1_000_000);
     if (!name || !clockRateHz) continue;
     if (name.toLowerCase() === 'telephone-event') dtmf.push({ payloadType, clockRateHz });
     else {
-      const channels = integer(map?.encoding, 255) ?? 1;
+      const channels = parseSdpInteger(map?.encoding, 255) ?? 1;
       const fmtp = lines.fmtp.find(({ payload }) => payload === payloadType)?.config;
       codecs.push({
         payloadType,
@@ -238,7 +238,7 @@ export function readFormats(lines: SplitMedia): Pick<MediaDescription, 'codecs' 
 
 /** RFC 4568, section 9.2: inline:key[|lifetime][|MKI:bytes]. A line with several keys or an unreadable key is ignored. */
 function readCrypto(line: NonNullable<SplitMedia['crypto']>[number]): SdpCrypto[] {
-  const tag = integer(line.id, 999_999_999);
+  const tag = parseSdpInteger(line.id, 999_999_999);
   const parts = /^inline:([A-Za-z0-9+/]{1,200}={0,2})(?:\|(2\^)?(\d{1,15}))?(?:\|(\d{1,9}):(\d{1,3}))?$/.exec(String(line.config));
   if (tag === null || parts === null) return [];
   const [, key, power, lifetime, mki, mkiBytes] = parts;

@@ -83,9 +83,9 @@ export function fields<T>(shapes: { readonly [K in keyof T]-?: Shape }): Shape {
     if (count < needed || count > expected.length) return false;
     let known = 0;
     for (const [key, shape] of expected) {
-      const isThere = Object.hasOwn(value, key);
-      if (isThere ? !shape(value[key]) : !optionals.has(shape)) return false;
-      if (isThere) known += 1;
+      const isPresent = Object.hasOwn(value, key);
+      if (isPresent ? !shape(value[key]) : !optionals.has(shape)) return false;
+      if (isPresent) known += 1;
     }
     return known === count;
   };

@@ -8,12 +8,12 @@ import { assert } from '../base/assert.ts';
 import { createAuthenticator, TAG_BYTES } from './srtp-auth.ts';
 
 /** `rtcpTagAt` and `rtcpIndexAt` are offsets from the end of an RTCP packet (RFC 7714, 9.2; RFC 3711, 3.4). */
-export const SUITES = {
+export const SRTP_SUITES = {
   AEAD_AES_128_GCM: { saltBytes: 12, tagBytes: 16, rtcpTagAt: 0, rtcpIndexAt: 16 },
   AES_CM_128_HMAC_SHA1_80: { saltBytes: 14, tagBytes: TAG_BYTES, rtcpTagAt: 4, rtcpIndexAt: 0 },
 } as const;
 
-export type Suite = keyof typeof SUITES;
+export type SrtpSuite = keyof typeof SRTP_SUITES;
 
 /**
  * Works on a packet in place: bytes[start, payload) stay in the clear, bytes[payload, end) are encrypted, and the tag
@@ -25,7 +25,7 @@ export interface PacketCipher {
   open(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): boolean;
 }
 
-export type CipherMaker = (suite: Suite, keys: SessionKeys, isRtcp: boolean) => PacketCipher;
+export type CipherFactory = (suite: SrtpSuite, keys: SessionKeys, isRtcp: boolean) => PacketCipher;
 
 type Cipher = ReturnType<typeof createCipheriv>;
 
@@ -119,7 +119,7 @@ export function createKeystream({ cipher: key, salt }: Pick<SessionKeys, 'cipher
   };
 }
 
-export const portableCipher: CipherMaker = (suite, keys) => {
+export const portableCipher: CipherFactory = (suite, keys) => {
   assert(suite === 'AES_CM_128_HMAC_SHA1_80', 'only AES_CM_128_HMAC_SHA1_80 is available without OpenSSL');
   const keystream = createKeystream(keys);
   const authenticator = createAuthenticator(keys.auth);

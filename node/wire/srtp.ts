@@ -6,11 +6,19 @@
 import { assert } from '../base/assert.ts';
 import { read16, read32, unwrap16, write32 } from './big-endian.ts';
 import { rtpPayloadStart } from './rtp.ts';
-import { type CipherMaker, deriveKeys, type PacketCipher, portableCipher, type SessionKeys, SUITES, type Suite } from './srtp-cipher.ts';
+import {
+  type CipherFactory,
+  deriveKeys,
+  type PacketCipher,
+  portableCipher,
+  type SessionKeys,
+  SRTP_SUITES,
+  type SrtpSuite,
+} from './srtp-cipher.ts';
 
 /** The master key of one direction: 16 bytes, followed by the suite's salt. */
 export interface MasterKey {
-  readonly suite: Suite;
+  readonly suite: SrtpSuite;
   readonly keyAndSalt: Uint8Array;
 }
 
@@ -35,7 +43,7 @@ export const SSRC_COUNT_MAX = 1_024;
  * Number of evicted SSRCs whose index is kept. Without its rollover counter, a source that was only muted could never
  * be decrypted again.
  */
-const FORGOTTEN_MAX = 8_192;
+const EVICTED_MAX = 8_192;
 /** Size of the replay window in packets. As in browsers, it must be large enough for video retransmissions. */
 export const REPLAY_WINDOW = 1_024;
 
@@ -84,15 +92,15 @@ function noteSeen(source: Source, index: number): void {
 class Flow {
   readonly #sources = new Map<number, Source>();
   /** The highest index of each evicted SSRC, oldest first. */
-  forgotten: Map<number, number> | null = null;
+  evicted: Map<number, number> | null = null;
   readonly #make: () => PacketCipher;
   #cipher: PacketCipher | null = null;
   #uses = 0;
   /** Most flows have one source, and with thousands of flows a map lookup is a cache miss. */
   #newest: Source | undefined;
 
-  constructor(maker: CipherMaker, suite: Suite, keys: SessionKeys, isRtcp: boolean) {
-    this.#make = () => maker(suite, keys, isRtcp);
+  constructor(createCipher: CipherFactory, suite: SrtpSuite, keys: SessionKeys, isRtcp: boolean) {
+    this.#make = () => createCipher(suite, keys, isRtcp);
   }
 
   /** Created on first use, because many flows never carry a packet. */
@@ -113,13 +121,13 @@ class Flow {
 
   #add(ssrc: number, index: number): void {
     const sources = this.#sources;
-    this.forgotten?.delete(ssrc);
+    this.evicted?.delete(ssrc);
     if (sources.size === SSRC_COUNT_MAX) {
       const [stalest, { highest }] = sources.entries().reduce((one, other) => (one[1].lastUse < other[1].lastUse ? one : other));
       sources.delete(stalest);
-      this.forgotten ??= new Map();
-      if (highest >= 0x8000) this.forgotten.set(stalest, highest);
-      if (this.forgotten.size > FORGOTTEN_MAX) this.forgotten.delete(this.forgotten.keys().next().value as number);
+      this.evicted ??= new Map();
+      if (highest >= 0x8000) this.evicted.set(stalest, highest);
+      if (this.evicted.size > EVICTED_MAX) this.evicted.delete(this.evicted.keys().next().value as number);
     }
     this.#newest = { ssrc, highest: index, lastUse: this.#uses++, seen: null, first: index };
     sources.set(ssrc, this.#newest);
@@ -128,17 +136,17 @@ class Flow {
 
 /** Protects the packet at bytes[start, start + length) in place and returns its new length. The buffer must have room for it. */
 export class SrtpSender {
-  readonly #layout: (typeof SUITES)[Suite];
+  readonly #layout: (typeof SRTP_SUITES)[SrtpSuite];
   readonly #rtp: Flow;
   readonly #rtcp: Flow;
   /** One counter for all SSRCs, because a receiver only requires it to increase. */
   #rtcpIndex = 0;
 
-  constructor({ suite, keyAndSalt }: MasterKey, maker: CipherMaker = portableCipher) {
+  constructor({ suite, keyAndSalt }: MasterKey, createCipher: CipherFactory = portableCipher) {
     const keys = deriveKeys(keyAndSalt);
-    this.#layout = SUITES[suite];
-    this.#rtp = new Flow(maker, suite, keys.rtp, false);
-    this.#rtcp = new Flow(maker, suite, keys.rtcp, true);
+    this.#layout = SRTP_SUITES[suite];
+    this.#rtp = new Flow(createCipher, suite, keys.rtp, false);
+    this.#rtcp = new Flow(createCipher, suite, keys.rtcp, true);
   }
 
   /**
@@ -153,7 +161,7 @@ export class SrtpSender {
     const ssrc = read32(bytes, start + 8);
     const sequence = read16(bytes, start + 2);
     const source = this.#rtp.sourceOf(ssrc);
-    const index = indexOf(source?.highest ?? this.#rtp.forgotten?.get(ssrc) ?? sequence, sequence);
+    const index = indexOf(source?.highest ?? this.#rtp.evicted?.get(ssrc) ?? sequence, sequence);
     this.#rtp.advance(ssrc, source, index);
     this.#rtp.cipher.seal(bytes, start, payload, end, ssrc, index, rolloversOf(index), end);
     return length + tagBytes;
@@ -177,15 +185,15 @@ export class SrtpSender {
 
 /** Unprotects the packet at bytes[start, start + length) in place. Returns its plaintext length, or an error such as SRTP_MALFORMED. */
 export class SrtpReceiver {
-  readonly #layout: (typeof SUITES)[Suite];
+  readonly #layout: (typeof SRTP_SUITES)[SrtpSuite];
   readonly #rtp: Flow;
   readonly #rtcp: Flow;
 
-  constructor({ suite, keyAndSalt }: MasterKey, maker: CipherMaker = portableCipher) {
+  constructor({ suite, keyAndSalt }: MasterKey, createCipher: CipherFactory = portableCipher) {
     const keys = deriveKeys(keyAndSalt);
-    this.#layout = SUITES[suite];
-    this.#rtp = new Flow(maker, suite, keys.rtp, false);
-    this.#rtcp = new Flow(maker, suite, keys.rtcp, true);
+    this.#layout = SRTP_SUITES[suite];
+    this.#rtp = new Flow(createCipher, suite, keys.rtp, false);
+    this.#rtcp = new Flow(createCipher, suite, keys.rtcp, true);
   }
 
   unprotect(bytes: Uint8Array, start: number, length: number): number {
@@ -195,7 +203,7 @@ export class SrtpReceiver {
     const ssrc = read32(bytes, start + 8);
     const sequence = read16(bytes, start + 2);
     const source = this.#rtp.sourceOf(ssrc);
-    const index = indexOf(source?.highest ?? this.#rtp.forgotten?.get(ssrc) ?? sequence, sequence);
+    const index = indexOf(source?.highest ?? this.#rtp.evicted?.get(ssrc) ?? sequence, sequence);
     if (isReplay(source, index)) return SRTP_REPLAYED;
     if (!this.#rtp.cipher.open(bytes, start, payload, end, ssrc, index, rolloversOf(index), end)) return SRTP_NOT_AUTHENTIC;
     if (source !== undefined) noteSeen(source, index);

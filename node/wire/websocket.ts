@@ -20,15 +20,15 @@ export interface FrameSink {
 }
 
 /** A protocol violation by the peer, or an exceeded local limit. */
-export interface Breach {
+export interface FrameViolation {
   readonly code: number;
   readonly message: string;
   /** Set if the message is valid, but all connections together hold too much incomplete data. */
-  readonly isOutOfRoom?: true;
+  readonly isOverBudget?: true;
 }
 
 /** The memory budget for incomplete frames and messages, shared by many connections. */
-export interface Room {
+export interface ReassemblyBudget {
   readonly bytesMax: number;
   bytes: number;
 }
@@ -38,7 +38,7 @@ const HEAD_BYTES_MAX = 10;
 const CONTROL_BYTES_MAX = 125;
 
 /** The parser state of a connection whose last chunk ended within a frame or message. */
-export class Unfinished {
+export class FrameParserState {
   /** The start of an incomplete frame header. */
   head: Buffer = NOTHING;
   /** A frame with a complete header: its first byte, its payload buffer, and how much of the payload has arrived. */
@@ -52,23 +52,23 @@ export class Unfinished {
   fragmentBytes = 0;
   /** Bytes reserved from the budget. */
   bytes = 0;
-  readonly #room: Room;
+  readonly #budget: ReassemblyBudget;
 
-  constructor(room: Room) {
-    this.#room = room;
+  constructor(room: ReassemblyBudget) {
+    this.#budget = room;
   }
 
   /** Reserves bytes from the budget. Returns false if it is exhausted. */
   take(bytes: number): boolean {
-    if (this.#room.bytes + bytes > this.#room.bytesMax) return false;
-    this.#room.bytes += bytes;
+    if (this.#budget.bytes + bytes > this.#budget.bytesMax) return false;
+    this.#budget.bytes += bytes;
     this.bytes += bytes;
     return true;
   }
 
   /** Returns bytes to the budget, by default all of them, as when the connection ends. */
   release(bytes = this.bytes): void {
-    this.#room.bytes -= bytes;
+    this.#budget.bytes -= bytes;
     this.bytes -= bytes;
   }
 
@@ -89,57 +89,62 @@ export class Unfinished {
   }
 }
 
-export interface FrameReading {
+export interface FrameParserOptions {
   readonly sink: FrameSink;
   /** Maximum size of a reassembled message. */
   readonly messageBytesMax: number;
-  readonly room: Room;
+  readonly budget: ReassemblyBudget;
 }
 
-export const isBreach = (state: Unfinished | Breach | null): state is Breach => state !== null && !(state instanceof Unfinished);
+export const isFrameViolation = (state: FrameParserState | FrameViolation | null): state is FrameViolation =>
+  state !== null && !(state instanceof FrameParserState);
 
 /** Parses a chunk. `before` is the result of the previous call. After a violation, the connection cannot be used. */
-export function readFrames(piece: Buffer, before: Unfinished | null, reading: FrameReading): Unfinished | Breach | null {
+export function readFrames(
+  chunk: Buffer,
+  before: FrameParserState | null,
+  reading: FrameParserOptions,
+): FrameParserState | FrameViolation | null {
   const { sink } = reading;
   let unfinished = before;
-  const over = (breach: Breach): Breach => {
+  const over = (violation: FrameViolation): FrameViolation => {
     unfinished?.release();
-    return breach;
+    return violation;
   };
-  let bytes = piece;
+  let bytes = chunk;
   let at = 0;
   if (unfinished !== null && unfinished.payload !== null) {
-    at = piece.copy(unfinished.payload, unfinished.filled);
+    at = chunk.copy(unfinished.payload, unfinished.filled);
     unfinished.filled += at;
     if (unfinished.filled < unfinished.payload.length) return unfinished;
     const { first, payload } = unfinished;
     unfinished.payload = null;
     unfinished.release(payload.length);
     const taken = takeFrame(first, payload, unfinished, reading);
-    if (isBreach(taken)) return over(taken);
+    if (isFrameViolation(taken)) return over(taken);
     unfinished = taken;
   } else if (unfinished !== null && unfinished.head.length > 0) {
-    bytes = Buffer.concat([unfinished.head, piece]);
+    bytes = Buffer.concat([unfinished.head, chunk]);
     unfinished.head = NOTHING;
   }
   while (at < bytes.length && !sink.isClosed) {
     const first = bytes[at] as number;
     const headBytes = headBytesOf(bytes, at);
     if (headBytes < 0 || at + headBytes > bytes.length) {
-      const breach = headBytes < 0 ? null : breachOf(first, bytes[at + 1] as number, 0);
-      if (breach !== null) return over(breach);
-      unfinished ??= new Unfinished(reading.room);
+      const violation = headBytes < 0 ? null : violationOf(first, bytes[at + 1] as number, 0);
+      if (violation !== null) return over(violation);
+      unfinished ??= new FrameParserState(reading.budget);
       unfinished.head = Buffer.from(bytes.subarray(at));
       break;
     }
     const length = payloadBytes(bytes, at);
-    const breach = breachOf(first, bytes[at + 1] as number, length) ?? tooLarge(first, length, unfinished, reading);
-    if (breach !== null) return over(breach);
+    const violation = violationOf(first, bytes[at + 1] as number, length) ?? tooLarge(first, length, unfinished, reading);
+    if (violation !== null) return over(violation);
     const start = at + headBytes;
     at = start + length;
     if (at > bytes.length) {
-      unfinished ??= new Unfinished(reading.room);
-      if (!unfinished.take(length)) return over(noRoom(reading.room));
+      unfinished ??= new FrameParserState(reading.budget);
+      if (!unfinished.take(length)) return over(budgetExceeded(reading.budget));
       unfinished.first = first;
       unfinished.payload = Buffer.allocUnsafeSlow(length);
       unfinished.filled = bytes.copy(unfinished.payload, 0, start);
@@ -147,7 +152,7 @@ export function readFrames(piece: Buffer, before: Unfinished | null, reading: Fr
     }
     // Nearly all messages are a single frame that arrived in one chunk.
     const taken = takeFrame(first, bytes.subarray(start, at), unfinished, reading);
-    if (isBreach(taken)) return over(taken);
+    if (isFrameViolation(taken)) return over(taken);
     unfinished = taken;
   }
   return unfinished?.isIdle ? null : unfinished;
@@ -168,31 +173,41 @@ function payloadBytes(bytes: Buffer, at: number): number {
   return length === 126 ? bytes.readUInt16BE(at + 2) : bytes.readUInt32BE(at + 2) * 2 ** 32 + bytes.readUInt32BE(at + 6);
 }
 
-const protocolBreach = (message: string): Breach => ({ code: CLOSE.protocol, message });
+const protocolViolation = (message: string): FrameViolation => ({ code: CLOSE.protocol, message });
 
-function breachOf(first: number, second: number, length: number): Breach | null {
+function violationOf(first: number, second: number, length: number): FrameViolation | null {
   const opcode = first & 15;
-  if ((first & 0x70) !== 0) return protocolBreach('a reserved bit is set, but no extension was negotiated');
-  if (opcode > OPCODE.pong || (opcode > OPCODE.binary && opcode < OPCODE.close)) return protocolBreach(`unknown opcode: ${opcode}`);
-  if ((second & 0x80) !== 0) return protocolBreach('a frame from the server is masked');
+  if ((first & 0x70) !== 0) return protocolViolation('a reserved bit is set, but no extension was negotiated');
+  if (opcode > OPCODE.pong || (opcode > OPCODE.binary && opcode < OPCODE.close)) return protocolViolation(`unknown opcode: ${opcode}`);
+  if ((second & 0x80) !== 0) return protocolViolation('a frame from the server is masked');
   if (opcode >= OPCODE.close && ((first & 0x80) === 0 || length > CONTROL_BYTES_MAX || (second & 0x7f) > CONTROL_BYTES_MAX))
-    return protocolBreach('a control frame is fragmented or longer than 125 bytes');
+    return protocolViolation('a control frame is fragmented or longer than 125 bytes');
   return null;
 }
 
-function tooLarge(first: number, length: number, unfinished: Unfinished | null, { messageBytesMax }: FrameReading): Breach | null {
+function tooLarge(
+  first: number,
+  length: number,
+  unfinished: FrameParserState | null,
+  { messageBytesMax }: FrameParserOptions,
+): FrameViolation | null {
   const before = (first & 15) === OPCODE.continuation ? (unfinished?.fragmentBytes ?? 0) : 0;
   return before + length > messageBytesMax ? { code: CLOSE.tooLarge, message: `a message of ${before + length} bytes` } : null;
 }
 
-const noRoom = ({ bytesMax }: Room): Breach => ({
+const budgetExceeded = ({ bytesMax }: ReassemblyBudget): FrameViolation => ({
   code: CLOSE.tooLarge,
   message: `incomplete messages of all connections exceed ${bytesMax} bytes`,
-  isOutOfRoom: true,
+  isOverBudget: true,
 });
 
 /** Processes a complete frame. Returns the new parser state, or a violation. */
-function takeFrame(first: number, payload: Buffer, before: Unfinished | null, reading: FrameReading): Unfinished | Breach | null {
+function takeFrame(
+  first: number,
+  payload: Buffer,
+  before: FrameParserState | null,
+  reading: FrameParserOptions,
+): FrameParserState | FrameViolation | null {
   const { sink } = reading;
   const opcode = first & 15;
   const isFinal = (first & 0x80) !== 0;
@@ -207,15 +222,15 @@ function takeData(
   opcode: number,
   isFinal: boolean,
   payload: Buffer,
-  before: Unfinished | null,
-  { sink, room, messageBytesMax }: FrameReading,
-): Unfinished | Breach | null {
+  before: FrameParserState | null,
+  { sink, budget, messageBytesMax }: FrameParserOptions,
+): FrameParserState | FrameViolation | null {
   const isWithin = before !== null && before.opcode !== 0;
   if (isWithin !== (opcode === OPCODE.continuation))
-    return protocolBreach(isWithin ? 'a new message began inside a fragmented message' : 'a continuation frame without a message');
+    return protocolViolation(isWithin ? 'a new message began inside a fragmented message' : 'a continuation frame without a message');
   if (!isWithin && isFinal) return deliver(opcode, payload, sink) ?? before;
-  const unfinished = before ?? new Unfinished(room);
-  if (!unfinished.maybeAddFragment(payload, messageBytesMax)) return noRoom(room);
+  const unfinished = before ?? new FrameParserState(budget);
+  if (!unfinished.maybeAddFragment(payload, messageBytesMax)) return budgetExceeded(budget);
   if (!isWithin) unfinished.opcode = opcode;
   if (!isFinal) return unfinished;
   const whole = unfinished.fragments.subarray(0, unfinished.fragmentBytes);
@@ -227,16 +242,16 @@ function takeData(
   return deliver(kind, whole, sink) ?? unfinished;
 }
 
-function deliver(opcode: number, data: Buffer, sink: FrameSink): Breach | null {
+function deliver(opcode: number, data: Buffer, sink: FrameSink): FrameViolation | null {
   if (opcode === OPCODE.text && !isUtf8(data)) return { code: CLOSE.notText, message: 'a text message is not valid UTF-8' };
   sink.onMessage(data);
   return null;
 }
 
-function takeClose(payload: Buffer, sink: FrameSink): Breach | null {
-  if (payload.length === 1) return protocolBreach('a truncated close code');
+function takeClose(payload: Buffer, sink: FrameSink): FrameViolation | null {
+  if (payload.length === 1) return protocolViolation('a truncated close code');
   const code = payload.length === 0 ? CLOSE.noStatus : payload.readUInt16BE(0);
-  if (payload.length > 0 && !isCloseCode(code)) return protocolBreach(`invalid close code: ${code}`);
+  if (payload.length > 0 && !isCloseCode(code)) return protocolViolation(`invalid close code: ${code}`);
   if (!isUtf8(payload.subarray(2))) return { code: CLOSE.notText, message: 'the close reason is not valid UTF-8' };
   sink.onClose(code, payload.toString('utf8', 2));
   return null;

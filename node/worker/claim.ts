@@ -8,8 +8,8 @@
 
 import type { TimerEntry } from '../base/clock.ts';
 import type { LeaveReason } from '../endpoints/endpoint.ts';
-import type { EndpointLife, Shard } from '../plan/plan-types.ts';
-import type { OnGone, RunningLife } from './life.ts';
+import type { PlannedSession, Shard } from '../plan/plan-types.ts';
+import type { OnSessionEnd, RunningSession } from './life.ts';
 import { SLICE_SIZE } from './start-slices.ts';
 import type { Timers } from './timers.ts';
 
@@ -24,14 +24,14 @@ export interface ClaimLoad {
   /** Returns whether the claim was stopped early, in which case another node may continue it. */
   readonly isStopping: () => boolean;
   readonly activeCount: () => number;
-  readonly running: () => RunningLife[];
+  readonly running: () => RunningSession[];
   /** Call when the facts of these meetings have arrived. */
   readonly meetingsKnown: (meetings: ReadonlySet<number>) => void;
   /**
    * Replaces the planned sessions after a scale command. Running sessions that are no longer planned leave, and newly
    * planned ones start.
    */
-  readonly replan: (lives: readonly EndpointLife[], isReduced: boolean) => void;
+  readonly replan: (sessions: readonly PlannedSession[], isReduced: boolean) => void;
   /** Starts no more sessions, and tells the running ones to leave. */
   readonly stop: (reason: LeaveReason, graceMs: number) => void;
 }
@@ -40,7 +40,7 @@ export interface ClaimInit {
   readonly id: string;
   readonly shard: Shard;
   /** Ordered by startMs. */
-  readonly lives: readonly EndpointLife[];
+  readonly sessions: readonly PlannedSession[];
   /** Whether a scale command has reduced the load below the plan. A later one may raise it again. */
   readonly isReduced: boolean;
   readonly t0Ms: number;
@@ -51,7 +51,7 @@ export interface ClaimInit {
   /** Returns the delay for the next endpoint of the step at `startMs` (start-slices.ts). */
   readonly sliceDelayMs: (startMs: number) => number;
   readonly isMeetingKnown: (meeting: number) => boolean;
-  readonly start: (life: EndpointLife, dueMs: number, onGone: OnGone) => RunningLife;
+  readonly start: (session: PlannedSession, dueMs: number, onGone: OnSessionEnd) => RunningSession;
   readonly gracefulStopMs: number;
   /** Called once, when all planned sessions have ended (`finished`) or stop() has completed. */
   readonly onEnd: (finished: boolean) => void;
@@ -59,22 +59,22 @@ export interface ClaimInit {
 
 /** Nothing starts before begin(), so that the owner can register the claim first. */
 export function createClaimLoad(init: ClaimInit): ClaimLoad {
-  return new Claim(init);
+  return new ClaimRunner(init);
 }
 
 /** Packs slot and session index into one number, which identifies a running session across replanning. */
-const keyOf = (life: EndpointLife): number => life.lifeIndex * 2 ** 32 + life.endpointIndex;
+const keyOf = (session: PlannedSession): number => session.sessionIndex * 2 ** 32 + session.endpointIndex;
 
-class Claim implements ClaimLoad {
+class ClaimRunner implements ClaimLoad {
   readonly id: string;
   readonly shard: Shard;
   readonly #init: ClaimInit;
-  readonly #active = new Map<number, RunningLife>();
+  readonly #active = new Map<number, RunningSession>();
   /** Sessions whose meeting is not yet known, by meeting. */
-  readonly #waiting = new Map<number, EndpointLife[]>();
+  readonly #waiting = new Map<number, PlannedSession[]>();
   /** The highest session index started in each slot, so that replanning does not start it again. */
-  readonly #startedLife = new Map<number, number>();
-  #lives: readonly EndpointLife[];
+  readonly #startedSession = new Map<number, number>();
+  #sessions: readonly PlannedSession[];
   #stopsMs: Float64Array;
   #next = 0;
   /** When the next session starts, once it has been assigned a slice. */
@@ -94,26 +94,26 @@ class Claim implements ClaimLoad {
     this.#init = init;
     this.id = init.id;
     this.shard = init.shard;
-    this.#lives = init.lives;
+    this.#sessions = init.sessions;
     this.#isReduced = init.isReduced;
-    this.#stopsMs = sortedStops(init.lives);
+    this.#stopsMs = sortedStops(init.sessions);
   }
 
   begin(): void {
     const { fromMs, t0Ms } = this.#init;
     const isTakenOver = fromMs > 0;
-    for (; isTakenOver && this.#next < this.#lives.length; this.#next++) {
-      const life = this.#lives[this.#next] as EndpointLife;
-      if (life.startMs >= fromMs) break;
-      if (life.stopMs > fromMs) this.#restart(life, t0Ms);
+    for (; isTakenOver && this.#next < this.#sessions.length; this.#next++) {
+      const session = this.#sessions[this.#next] as PlannedSession;
+      if (session.startMs >= fromMs) break;
+      if (session.stopMs > fromMs) this.#restart(session, t0Ms);
     }
     this.#startDue();
   }
 
   owned(nowMs: number, onChange?: (atMs: number, by: 1 | -1) => void): number {
     const atMs = nowMs - this.#init.t0Ms;
-    for (; this.#ownedStarts < this.#lives.length; this.#ownedStarts++) {
-      const { startMs } = this.#lives[this.#ownedStarts] as EndpointLife;
+    for (; this.#ownedStarts < this.#sessions.length; this.#ownedStarts++) {
+      const { startMs } = this.#sessions[this.#ownedStarts] as PlannedSession;
       if (startMs > atMs) break;
       onChange?.(startMs, 1);
     }
@@ -137,33 +137,33 @@ class Claim implements ClaimLoad {
     return this.#active.size;
   }
 
-  running(): RunningLife[] {
+  running(): RunningSession[] {
     return [...this.#active.values()];
   }
 
   meetingsKnown(meetings: ReadonlySet<number>): void {
     for (const meeting of meetings) {
-      const lives = this.#waiting.get(meeting) ?? [];
+      const sessions = this.#waiting.get(meeting) ?? [];
       this.#waiting.delete(meeting);
-      for (const life of lives) this.#begin(life, this.#init.t0Ms + life.startMs);
+      for (const session of sessions) this.#begin(session, this.#init.t0Ms + session.startMs);
     }
   }
 
-  replan(lives: readonly EndpointLife[], isReduced: boolean): void {
+  replan(sessions: readonly PlannedSession[], isReduced: boolean): void {
     if (this.#isStopping) return;
     this.#isReduced = isReduced;
     const { timers, t0Ms, gracefulStopMs } = this.#init;
     this.#replannedMs = timers.nowMs();
     const atMs = this.#replannedMs - t0Ms;
-    const wanted = new Map(lives.map((life) => [keyOf(life), life]));
+    const wanted = new Map(sessions.map((session) => [keyOf(session), session]));
     for (const [key, running] of this.#active) {
-      const life = wanted.get(key);
-      if (life === undefined || life.stopMs <= atMs) running.leave('leave', gracefulStopMs);
-      else running.leaveAt(t0Ms + life.stopMs);
+      const session = wanted.get(key);
+      if (session === undefined || session.stopMs <= atMs) running.leave('leave', gracefulStopMs);
+      else running.leaveAt(t0Ms + session.stopMs);
     }
     this.#waiting.clear();
-    this.#lives = lives.filter((life) => life.stopMs > atMs || this.#active.has(keyOf(life)));
-    this.#stopsMs = sortedStops(this.#lives);
+    this.#sessions = sessions.filter((session) => session.stopMs > atMs || this.#active.has(keyOf(session)));
+    this.#stopsMs = sortedStops(this.#sessions);
     this.#next = 0;
     this.#nextDueMs = null;
     this.#ownedStarts = 0;
@@ -185,15 +185,15 @@ class Claim implements ClaimLoad {
     const { timers, t0Ms } = this.#init;
     const sleepUntil = (atMs: number): void => this.#sleep(timers.at(Math.max(atMs, this.#replannedMs), () => this.#startDue()));
     this.#sleep(null);
-    for (let started = 0; !this.#isStopping && this.#next < this.#lives.length; this.#next++) {
-      const life = this.#lives[this.#next] as EndpointLife;
-      if (t0Ms + life.startMs > timers.nowMs()) return sleepUntil(t0Ms + life.startMs);
-      if (!this.#isNew(life)) continue;
-      const dueMs = this.#nextDueMs ?? this.#scheduledMs(life);
+    for (let started = 0; !this.#isStopping && this.#next < this.#sessions.length; this.#next++) {
+      const session = this.#sessions[this.#next] as PlannedSession;
+      if (t0Ms + session.startMs > timers.nowMs()) return sleepUntil(t0Ms + session.startMs);
+      if (!this.#isNew(session)) continue;
+      const dueMs = this.#nextDueMs ?? this.#scheduledMs(session);
       const mustWait = dueMs > timers.nowMs() || started++ >= SLICE_SIZE;
       this.#nextDueMs = mustWait ? dueMs : null;
       if (mustWait) return sleepUntil(dueMs);
-      this.#begin(life, dueMs);
+      this.#begin(session, dueMs);
     }
     this.#endWhenDone();
   }
@@ -202,40 +202,40 @@ class Claim implements ClaimLoad {
    * Returns the planned start of the next session, or its slice if it is part of a step. A short session keeps at least
    * half its length.
    */
-  #scheduledMs({ startMs, stopMs }: EndpointLife): number {
-    const isInStep = this.#lives[this.#next - 1]?.startMs === startMs;
+  #scheduledMs({ startMs, stopMs }: PlannedSession): number {
+    const isInStep = this.#sessions[this.#next - 1]?.startMs === startMs;
     return this.#init.t0Ms + startMs + (isInStep ? Math.min(this.#init.sliceDelayMs(startMs), (stopMs - startMs) / 2) : 0);
   }
 
-  #isNew(life: EndpointLife): boolean {
-    return (this.#startedLife.get(life.endpointIndex) ?? -1) < life.lifeIndex && !this.#restarting.has(keyOf(life));
+  #isNew(session: PlannedSession): boolean {
+    return (this.#startedSession.get(session.endpointIndex) ?? -1) < session.sessionIndex && !this.#restarting.has(keyOf(session));
   }
 
-  #restart(life: EndpointLife, t0Ms: number): void {
+  #restart(session: PlannedSession, t0Ms: number): void {
     const { timers, takeRestart } = this.#init;
     const atMs = takeRestart();
-    this.#restarting.add(keyOf(life));
+    this.#restarting.add(keyOf(session));
     timers.at(atMs, () => {
-      this.#restarting.delete(keyOf(life));
-      if (!this.#isStopping && t0Ms + life.stopMs > atMs) this.#begin(life, atMs);
+      this.#restarting.delete(keyOf(session));
+      if (!this.#isStopping && t0Ms + session.stopMs > atMs) this.#begin(session, atMs);
       this.#endWhenDone();
     });
   }
 
-  #begin(life: EndpointLife, dueMs: number): void {
+  #begin(session: PlannedSession, dueMs: number): void {
     const { timers, t0Ms, shard, isMeetingKnown, start } = this.#init;
-    if (this.#isStopping || t0Ms + life.stopMs <= timers.nowMs()) return this.#endWhenDone();
-    if (shard.needsMeetings && life.meetingIndex >= 0 && !isMeetingKnown(life.meetingIndex)) {
-      const others = this.#waiting.get(life.meetingIndex) ?? [];
-      this.#waiting.set(life.meetingIndex, [...others, life]);
+    if (this.#isStopping || t0Ms + session.stopMs <= timers.nowMs()) return this.#endWhenDone();
+    if (shard.needsMeetings && session.meetingIndex >= 0 && !isMeetingKnown(session.meetingIndex)) {
+      const others = this.#waiting.get(session.meetingIndex) ?? [];
+      this.#waiting.set(session.meetingIndex, [...others, session]);
       return;
     }
-    this.#startedLife.set(life.endpointIndex, life.lifeIndex);
-    this.#active.set(keyOf(life), start(life, dueMs, this.#onGone));
+    this.#startedSession.set(session.endpointIndex, session.sessionIndex);
+    this.#active.set(keyOf(session), start(session, dueMs, this.#onSessionEnd));
   }
 
-  readonly #onGone: OnGone = (life) => {
-    this.#active.delete(keyOf(life));
+  readonly #onSessionEnd: OnSessionEnd = (session) => {
+    this.#active.delete(keyOf(session));
     this.#endWhenDone();
   };
 
@@ -245,7 +245,7 @@ class Claim implements ClaimLoad {
   }
 
   #endWhenDone(): void {
-    const isDone = this.#isStopping || (this.#next >= this.#lives.length && this.#waiting.size === 0 && this.#restarting.size === 0);
+    const isDone = this.#isStopping || (this.#next >= this.#sessions.length && this.#waiting.size === 0 && this.#restarting.size === 0);
     if (!isDone || this.#active.size > 0 || this.#hasEnded) return;
     const { timers, t0Ms } = this.#init;
     const endMs = t0Ms + this.shard.stopMs;
@@ -255,4 +255,4 @@ class Claim implements ClaimLoad {
   }
 }
 
-const sortedStops = (lives: readonly EndpointLife[]): Float64Array => Float64Array.from(lives, (life) => life.stopMs).sort();
+const sortedStops = (sessions: readonly PlannedSession[]): Float64Array => Float64Array.from(sessions, (session) => session.stopMs).sort();

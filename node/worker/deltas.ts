@@ -12,7 +12,7 @@ import type { HealthMeter } from './health.ts';
 import type { FromWorker, WorkerHealth } from './protocol.ts';
 import type { Timers } from './timers.ts';
 
-export interface Deltas {
+export interface DeltaReporter {
   /** `windowDueAtMs` is a time at which the node closes a window. Without it, the first delta is due in one second. */
   readonly start: (windowDueAtMs?: number) => void;
   /** Sends a delta immediately. */
@@ -20,7 +20,7 @@ export interface Deltas {
   readonly close: () => void;
 }
 
-export interface DeltasInit {
+export interface DeltaReporterInit {
   readonly timers: Timers;
   readonly statistics: Statistics;
   readonly health: HealthMeter;
@@ -35,17 +35,17 @@ const PERIOD_MS = 1000;
 /** A delta is sent this long before its window closes, so that it arrives in time. */
 const AHEAD_MS = 50;
 
-export function createDeltas({ timers, statistics, health, send, groups, claims, takeEnded }: DeltasInit): Deltas {
+export function createDeltaReporter({ timers, statistics, health, send, groups, claims, takeEnded }: DeltaReporterInit): DeltaReporter {
   let entry: TimerEntry | null = null;
 
-  const deliver = (nowMs: number, figures: WorkerHealth): void => {
+  const deliver = (nowMs: number, workerHealth: WorkerHealth): void => {
     const parts = groups().flatMap((group) => group.parts);
     for (const { factory } of parts) factory.flush?.();
     const { series, errors } = statistics.snapshot();
     for (const { factory } of parts) series.push(...(factory.takeSeries?.() ?? []));
     for (const { sessions } of groups()) series.push(...sessions.takeMeetings());
     const { load, levels } = loadOf(groups(), claims(), takeEnded(), nowMs);
-    send({ type: 'delta', series: [...series, ...levels], errors, load, health: figures });
+    send({ type: 'delta', series: [...series, ...levels], errors, load, health: workerHealth });
   };
   const sleepUntil = (atMs: number): void => {
     entry = timers.at(atMs, () => {

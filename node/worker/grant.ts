@@ -5,7 +5,7 @@
 import type { TimerEntry } from '../base/clock.ts';
 import type { Timers } from './timers.ts';
 
-export interface Grant {
+export interface GrantGuard {
   readonly renew: (untilMs: number) => void;
   /** Call when load starts. From then on, a grant is required. */
   readonly expect: () => void;
@@ -15,7 +15,7 @@ export interface Grant {
 
 const FIRST_GRANT_MS_MAX = 1_000;
 
-export function createGrant(timers: Timers, onLapse: () => void): Grant {
+export function createGrantGuard(timers: Timers, onExpiry: () => void): GrantGuard {
   let untilMs = Number.NEGATIVE_INFINITY;
   let entry: TimerEntry | null = null;
 
@@ -28,7 +28,7 @@ export function createGrant(timers: Timers, onLapse: () => void): Grant {
     entry = timers.at(atMs, () => {
       entry = null;
       if (timers.nowMs() < untilMs) guard(untilMs);
-      else onLapse();
+      else onExpiry();
     });
   };
   return {

@@ -5,14 +5,14 @@
 import { metricsOfBehavior } from '../../scenarios/check-groups.ts';
 import type { Clock } from '../base/clock.ts';
 import type { ReportError } from '../base/error-fields.ts';
-import type { Admission, EndpointFactory, EndpointType, GeneratorNotes } from '../endpoints/endpoint.ts';
-import { type Impairment, type MixPart, NETWORK_TAG, withCleanRest } from '../plan/impairment.ts';
+import type { EndpointFactory, EndpointType, GeneratorHealthReporter, TargetAllowlist } from '../endpoints/endpoint.ts';
+import { type Impairment, type ImpairmentMixPart, NETWORK_TAG, withUnimpairedRemainder } from '../plan/impairment.ts';
 import type { ValidGroup } from '../plan/scenario-types.ts';
-import { placesOf } from '../plan/trouble.ts';
+import { endpointRanker } from '../plan/trouble.ts';
 import { METRIC } from '../report/builtin-metrics.ts';
 import type { Statistics } from '../report/stats.ts';
 import type { Recorder, Tags } from '../report/stats-types.ts';
-import { createSessions, type Sessions } from './sessions.ts';
+import { createSessionCounters, type SessionCounters } from './sessions.ts';
 
 export interface LevelCounts {
   active: number;
@@ -44,7 +44,7 @@ export interface WorkerGroup {
   readonly load: GroupCounts;
   /** Counts across all groups of the worker. */
   readonly all: LevelCounts;
-  readonly sessions: Sessions;
+  readonly sessions: SessionCounters;
   readonly targetFault: ReportError;
   readonly generatorFault: (cause: string, example: string) => void;
 }
@@ -56,9 +56,9 @@ export interface GroupInit {
   readonly statistics: Statistics;
   readonly clock: Clock;
   readonly wallNowMs: () => number;
-  readonly health: GeneratorNotes;
+  readonly health: GeneratorHealthReporter;
   readonly all: LevelCounts;
-  readonly admitTarget: Admission;
+  readonly admitTarget: TargetAllowlist;
   readonly workFolder: string;
   readonly scenarioFolder: string;
   /** Called for every error that is attributed to the generator. */
@@ -71,27 +71,28 @@ export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
   statistics.declare(metricsOfBehavior({ kind: type, options: group.behavior }));
   const parts: GroupPart[] = [];
   try {
-    for (const part of group.impairment === undefined ? [null] : withCleanRest(group.impairment)) parts.push(await preparePart(init, part));
+    for (const part of group.impairment === undefined ? [null] : withUnimpairedRemainder(group.impairment))
+      parts.push(await preparePart(init, part));
   } catch (error) {
     await closeParts(parts);
     throw error;
   }
-  const placeOf = placesOf('mix', init.seed, group.index);
+  const rankOf = endpointRanker('mix', init.seed, group.index);
   return {
     name: group.name,
     gracefulStopMs: group.gracefulStopMs,
     parts,
     partOf(endpointIndex) {
-      let place = placeOf(endpointIndex);
+      let rank = rankOf(endpointIndex);
       for (const part of parts) {
-        place -= part.share;
-        if (place < 0) return part;
+        rank -= part.share;
+        if (rank < 0) return part;
       }
       return parts.at(-1) as GroupPart;
     },
     load: { active: 0, activePeak: 0, started: 0, finished: 0, failed: 0 },
     all: init.all,
-    sessions: createSessions(group.name, statistics.tagged(tagsOf(group))),
+    sessions: createSessionCounters(group.name, statistics.tagged(tagsOf(group))),
     // Only errors of earlier releases lack fields, and only their examples are parsed.
     targetFault: (cause, example, fields = {}) => statistics.error('target', group.name, cause, example, fields),
     generatorFault(cause, example) {
@@ -106,7 +107,7 @@ export const closeParts = (parts: readonly GroupPart[]): Promise<unknown> =>
 
 const tagsOf = (group: ValidGroup): Tags => ({ ...group.tags, group: group.name });
 
-async function preparePart(init: GroupInit, part: MixPart | null): Promise<GroupPart> {
+async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Promise<GroupPart> {
   const { group, type, statistics, clock, health, admitTarget, workFolder, scenarioFolder } = init;
   const tags: Tags = { ...tagsOf(group), ...(part && { [NETWORK_TAG]: part.name }) };
   // Gauges stay tagged by the whole group, because its peak cannot be derived from the peaks of its parts.

@@ -95,12 +95,12 @@ export function createHealthMeter(startMs: number): HealthMeter {
 }
 
 /** Returns the upper bound of the bucket that holds the given quantile, or 0 if there are no samples. */
-function percentile(buckets: Uint32Array, share: number): number {
+function percentile(buckets: Uint32Array, quantile: number): number {
   const total = buckets.reduce((sum, count) => sum + count, 0);
   let seen = 0;
   for (const [index, count] of buckets.entries()) {
     seen += count;
-    if (total > 0 && seen >= total * share) return FIRST_MS * 2 ** (index / 4);
+    if (total > 0 && seen >= total * quantile) return FIRST_MS * 2 ** (index / 4);
   }
   return 0;
 }

@@ -7,27 +7,27 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LeaveReason } from '../endpoints/endpoint.ts';
 import { expandShard } from '../plan/plan.ts';
-import type { ScaleOrder, Shard } from '../plan/plan-types.ts';
+import type { ScaleCommand, Shard } from '../plan/plan-types.ts';
 import type { ValidScenario } from '../plan/scenario-types.ts';
-import { ordersFor } from '../plan/shape.ts';
+import { scaleCommandsFor } from '../plan/shape.ts';
 import { valuesFor } from '../plan/substitute.ts';
 import { createStatistics } from '../report/stats.ts';
 import { TAINT_CAUSES } from '../report/taint-causes.ts';
 import type { EndpointRegistry } from '../runtime/registry.ts';
 import { type ClaimLoad, createClaimLoad } from './claim.ts';
-import { createDeltas } from './deltas.ts';
+import { createDeltaReporter } from './deltas.ts';
 import { growDescriptorTable } from './descriptor-table.ts';
-import { createGrant } from './grant.ts';
+import { createGrantGuard } from './grant.ts';
 import { closeParts, type WorkerGroup } from './group.ts';
 import { createHealthMeter } from './health.ts';
-import { type LifeScope, startLife } from './life.ts';
-import { createMeetingDesk, type MeetingDesk } from './meetings.ts';
+import { type SessionScope, startSession } from './life.ts';
+import { createMeetingRegistry, type MeetingRegistry } from './meetings.ts';
 import type { ClaimId, FromWorker, ToWorker } from './protocol.ts';
 import { createRestartLimiter } from './restarts.ts';
-import { setUp } from './setup.ts';
+import { setUpWorker } from './setup.ts';
 import { createStartSlicer } from './start-slices.ts';
 import { createTimers } from './timers.ts';
-import { createTroubles, type Troubles } from './troubles.ts';
+import { type ClientFaults, createClientFaults } from './troubles.ts';
 
 export interface WorkerHostInit {
   readonly nowMs: () => number;
@@ -51,30 +51,30 @@ type LoadMessage = Extract<ToWorker, { type: 'load' }>;
 interface Ready {
   readonly scenario: ValidScenario;
   readonly groups: readonly WorkerGroup[];
-  readonly desk: MeetingDesk;
-  readonly troubles: Troubles;
+  readonly meetingRegistry: MeetingRegistry;
+  readonly clientFaults: ClientFaults;
 }
 
 export function createWorkerHost(init: WorkerHostInit): WorkerHost {
-  return new Host(init);
+  return new WorkerHostImpl(init);
 }
 
-class Host implements WorkerHost {
+class WorkerHostImpl implements WorkerHost {
   readonly #init: WorkerHostInit;
   readonly #statistics = createStatistics();
   readonly #health: ReturnType<typeof createHealthMeter>;
   readonly #timers: ReturnType<typeof createTimers>;
   readonly #restarts: ReturnType<typeof createRestartLimiter>;
   readonly #sliceDelayMs = createStartSlicer();
-  readonly #grant: ReturnType<typeof createGrant>;
-  readonly #deltas: ReturnType<typeof createDeltas>;
+  readonly #grant: ReturnType<typeof createGrantGuard>;
+  readonly #deltas: ReturnType<typeof createDeltaReporter>;
   readonly #claims = new Map<ClaimId, { readonly message: LoadMessage; readonly load: ClaimLoad }>();
   readonly #endedIds = new Map<ClaimId, boolean>();
   /** Claims whose sessions finished early. Their planned load was delivered, so it is still reported as owned. */
-  #carriedOut: ClaimLoad[] = [];
+  #finishedEarly: ClaimLoad[] = [];
   /** Claims that ended since the last delta. The next delta holds their final samples. */
   #justEnded: ClaimLoad[] = [];
-  #scales: ScaleOrder[] = [];
+  #scales: ScaleCommand[] = [];
   #ready: Ready | null = null;
 
   constructor(init: WorkerHostInit) {
@@ -82,14 +82,14 @@ class Host implements WorkerHost {
     this.#health = createHealthMeter(init.nowMs());
     this.#timers = createTimers({ nowMs: init.nowMs, onFired: this.#health.noteLateMs, onFault: (error) => this.fault(error) });
     this.#restarts = createRestartLimiter(init.nowMs);
-    this.#grant = createGrant(this.#timers, () => this.#lapse());
-    this.#deltas = createDeltas({
+    this.#grant = createGrantGuard(this.#timers, () => this.#onGrantExpired());
+    this.#deltas = createDeltaReporter({
       timers: this.#timers,
       statistics: this.#statistics,
       health: this.#health,
       send: init.send,
       groups: () => this.#ready?.groups ?? [],
-      claims: () => [...[...this.#claims.values()].map(({ load }) => load), ...this.#carriedOutNow()],
+      claims: () => [...[...this.#claims.values()].map(({ load }) => load), ...this.#takeFinishedEarly()],
       takeEnded: () => this.#justEnded.splice(0),
     });
   }
@@ -116,20 +116,20 @@ class Host implements WorkerHost {
       case 'meetings':
         this.#learn(
           message.facts.map(({ meeting }) => meeting),
-          () => this.#ready?.desk.learn(message.facts),
+          () => this.#ready?.meetingRegistry.learn(message.facts),
         );
         break;
       case 'provision':
-        this.#ready?.desk.provision(message.id, message.meetings);
+        this.#ready?.meetingRegistry.provision(message.id, message.meetings);
         break;
       case 'teardown':
-        this.#ready?.desk.teardown(message.id, message.meetings);
+        this.#ready?.meetingRegistry.teardown(message.id, message.meetings);
         break;
       case 'trouble':
-        this.#ready?.troubles.add(message.trouble);
+        this.#ready?.clientFaults.add(message.trouble);
         break;
       case 'relieve':
-        this.#ready?.troubles.end(message.id);
+        this.#ready?.clientFaults.end(message.id);
         break;
       case 'flush':
         this.#deltas.flush();
@@ -152,12 +152,12 @@ class Host implements WorkerHost {
     this.#deltas.close();
     this.#timers.close();
     this.#health.close();
-    await this.#ready?.desk.close();
+    await this.#ready?.meetingRegistry.close();
     await closeParts((this.#ready?.groups ?? []).flatMap(({ parts }) => parts));
   }
 
   async #setUp(message: Extract<ToWorker, { type: 'setup' }>): Promise<void> {
-    const result = await setUp(message, {
+    const result = await setUpWorker(message, {
       types: await this.#init.loadTypes(message.types),
       statistics: this.#statistics,
       clock: this.#timers,
@@ -173,13 +173,13 @@ class Host implements WorkerHost {
     }
     const { scenario, groups, admitTarget } = result.value;
     const readFile = (path: string): Buffer => readFileSync(join(message.scenarioFolder, path));
-    const desk = createMeetingDesk({ scenario, clock: this.#timers, admitTarget, send: this.#init.send, readFile });
-    const troubles = createTroubles({
+    const meetingRegistry = createMeetingRegistry({ scenario, clock: this.#timers, admitTarget, send: this.#init.send, readFile });
+    const clientFaults = createClientFaults({
       clock: this.#timers,
       groupNames: groups.map(({ name }) => name),
       running: () => [...this.#claims.values()].flatMap(({ load }) => load.running()),
     });
-    this.#ready = { scenario, groups, desk, troubles };
+    this.#ready = { scenario, groups, meetingRegistry, clientFaults };
     if (message.connections) growDescriptorTable(message.connections);
     // Discard the startup work (loading, parsing), which is not part of the run.
     this.#health.reset(this.#timers.nowMs());
@@ -196,16 +196,16 @@ class Host implements WorkerHost {
     const load = createClaimLoad({
       id: message.id,
       shard: message.shard,
-      lives: [...expandShard(ready.scenario, message.shard, this.#scales, message.fromMs)],
+      sessions: [...expandShard(ready.scenario, message.shard, this.#scales, message.fromMs)],
       isReduced: isReduced(ready, message.shard, this.#scales),
       t0Ms: message.t0Ms,
       fromMs: message.fromMs,
       timers: this.#timers,
       takeRestart: () => this.#restarts.take(message.restartRatePerS),
       sliceDelayMs: this.#sliceDelayMs,
-      isMeetingKnown: (meeting) => ready.desk.factsOf(meeting) !== null,
+      isMeetingKnown: (meeting) => ready.meetingRegistry.factsOf(meeting) !== null,
       gracefulStopMs: group.gracefulStopMs,
-      start: (life, dueMs, onGone) => startLife(scope, life, dueMs, onGone),
+      start: (session, dueMs, onGone) => startSession(scope, session, dueMs, onGone),
       onEnd: (finished) => this.#ended(message.id, finished),
     });
     this.#claims.set(message.id, { message, load });
@@ -213,15 +213,15 @@ class Host implements WorkerHost {
     load.begin();
   }
 
-  #scopeOf({ scenario, desk, troubles }: Ready, group: WorkerGroup, { t0Ms, shard }: LoadMessage): LifeScope {
+  #scopeOf({ scenario, meetingRegistry, clientFaults }: Ready, group: WorkerGroup, { t0Ms, shard }: LoadMessage): SessionScope {
     return {
       group,
       timers: this.#timers,
       share: { stripe: shard.stripe, stripes: shard.stripes, endpointsMax: shard.activeMax },
       seed: scenario.seed,
       runStartMs: t0Ms,
-      impairmentsOf: troubles.impairmentsOf,
-      valuesOf: (life) => valuesFor(life, scenario, life.meetingIndex < 0 ? null : desk.factsOf(life.meetingIndex)),
+      impairmentsOf: clientFaults.impairmentsOf,
+      valuesOf: (session) => valuesFor(session, scenario, session.meetingIndex < 0 ? null : meetingRegistry.factsOf(session.meetingIndex)),
     };
   }
 
@@ -238,22 +238,22 @@ class Host implements WorkerHost {
   #ended(id: ClaimId, finished: boolean): void {
     const claim = this.#claims.get(id);
     if (claim !== undefined) this.#justEnded.push(claim.load);
-    if (finished && claim !== undefined) this.#carriedOut.push(claim.load);
+    if (finished && claim !== undefined) this.#finishedEarly.push(claim.load);
     this.#claims.delete(id);
-    if (this.#endedIds.size === 0) setImmediate(() => this.#tellEnded());
+    if (this.#endedIds.size === 0) setImmediate(() => this.#reportEnded());
     this.#endedIds.set(id, finished);
     if (this.#claims.size === 0) this.#grant.forget();
   }
 
   /** Each claim is included up to the delta that contains its planned end. */
-  #carriedOutNow(): readonly ClaimLoad[] {
-    const carriedOut = this.#carriedOut;
+  #takeFinishedEarly(): readonly ClaimLoad[] {
+    const finishedEarly = this.#finishedEarly;
     const nowMs = this.#timers.nowMs();
-    this.#carriedOut = carriedOut.filter((load) => !load.isOver(nowMs));
-    return carriedOut;
+    this.#finishedEarly = finishedEarly.filter((load) => !load.isOver(nowMs));
+    return finishedEarly;
   }
 
-  #tellEnded(): void {
+  #reportEnded(): void {
     this.#deltas.flush();
     for (const finished of [true, false]) {
       const ids = [...this.#endedIds].filter(([, isFinished]) => isFinished === finished).map(([id]) => id);
@@ -262,18 +262,18 @@ class Host implements WorkerHost {
     this.#endedIds.clear();
   }
 
-  #lapse(): void {
+  #onGrantExpired(): void {
     if (this.#claims.size === 0) return;
     this.#init.send({ type: 'note', level: 'warn', message: `the grant expired: stopping ${this.#claims.size} claims` });
     this.#stop([...this.#claims.keys()], 'now', 0);
   }
 
-  #scale(scale: ScaleOrder): void {
+  #scale(scale: ScaleCommand): void {
     if (this.#ready === null) return;
     this.#scales = [...this.#scales, scale];
     for (const { message, load } of this.#claims.values()) {
       const { shard } = message;
-      if (!isConcerned(this.#ready, shard, scale)) continue;
+      if (!isScaledBy(this.#ready, shard, scale)) continue;
       load.replan([...expandShard(this.#ready.scenario, shard, this.#scales)], isReduced(this.#ready, shard, this.#scales));
     }
   }
@@ -285,8 +285,8 @@ class Host implements WorkerHost {
   }
 }
 
-const isReduced = ({ scenario }: Ready, { groupIndex }: Shard, scales: readonly ScaleOrder[]): boolean =>
-  (ordersFor(scenario.groups[groupIndex]?.name ?? '', scales).at(-1)?.factor ?? 1) < 1;
+const isReduced = ({ scenario }: Ready, { groupIndex }: Shard, scales: readonly ScaleCommand[]): boolean =>
+  (scaleCommandsFor(scenario.groups[groupIndex]?.name ?? '', scales).at(-1)?.factor ?? 1) < 1;
 
-const isConcerned = ({ scenario }: Ready, shard: Shard, scale: ScaleOrder): boolean =>
+const isScaledBy = ({ scenario }: Ready, shard: Shard, scale: ScaleCommand): boolean =>
   scale.group === '*' || scenario.groups[shard.groupIndex]?.name === scale.group;

@@ -5,17 +5,17 @@
 
 import type { TimerEntry } from '../base/clock.ts';
 import { hashInts, keyedRng, type Rng } from '../base/rng.ts';
-import type { Endpoint, EndpointContext, EndpointShare, LeaveReason, SessionEvent } from '../endpoints/endpoint.ts';
-import { Mile } from '../media/mile.ts';
+import type { Endpoint, EndpointContext, EndpointPartition, LeaveReason, SessionEvent } from '../endpoints/endpoint.ts';
+import { ImpairedLink } from '../media/mile.ts';
 import type { Impairment } from '../plan/impairment.ts';
-import type { EndpointLife } from '../plan/plan-types.ts';
+import type { PlannedSession } from '../plan/plan-types.ts';
 import type { ScoredMedia } from '../report/session-rows.ts';
 import type { GroupPart, WorkerGroup } from './group.ts';
 import type { SessionState } from './sessions.ts';
 import type { Timers } from './timers.ts';
 
-export interface RunningLife {
-  readonly life: EndpointLife;
+export interface RunningSession {
+  readonly planned: PlannedSession;
   /** Tells the endpoint to leave. Only the first call has an effect. */
   readonly leave: (reason: LeaveReason, graceMs: number) => void;
   /** Reschedules the planned leave. */
@@ -26,19 +26,19 @@ export interface RunningLife {
 }
 
 /** State shared by all sessions of a claim. */
-export interface LifeScope {
+export interface SessionScope {
   readonly group: WorkerGroup;
   readonly timers: Timers;
-  readonly share: EndpointShare;
+  readonly share: EndpointPartition;
   readonly seed: number;
   readonly runStartMs: number;
   /** Returns the impairments that faults currently apply to a session. */
-  readonly impairmentsOf: (life: EndpointLife) => readonly Impairment[];
-  readonly valuesOf: (life: EndpointLife) => Readonly<Record<string, string>>;
+  readonly impairmentsOf: (planned: PlannedSession) => readonly Impairment[];
+  readonly valuesOf: (planned: PlannedSession) => Readonly<Record<string, string>>;
 }
 
 /** Called once per session, when its endpoint has finished or been abandoned. */
-export type OnGone = (life: EndpointLife) => void;
+export type OnSessionEnd = (planned: PlannedSession) => void;
 
 /** Time beyond its grace period after which an endpoint is abandoned. Below Timing.stopMs, by which an owner must have stopped all load. */
 const OVERSTAY_MS = 600;
@@ -47,16 +47,16 @@ const OVERSTAY_MS = 600;
  * A worker holds tens of thousands of these, so a session allocates only what its endpoint uses. Values, the random
  * generator and the signal are created lazily, and callbacks are created on each access instead of being stored.
  */
-class Life implements RunningLife, EndpointContext {
-  readonly life: EndpointLife;
+class EndpointSession implements RunningSession, EndpointContext {
+  readonly planned: PlannedSession;
   readonly dueMs: number;
   leaving: LeaveReason | null = null;
-  readonly #scope: LifeScope;
-  readonly #onGone: OnGone;
+  readonly #scope: SessionScope;
+  readonly #onEnd: OnSessionEnd;
   #endpoint: Endpoint | null = null;
   #values: Readonly<Record<string, string>> | null = null;
   #rng: Rng | null = null;
-  #mile: Mile | null = null;
+  #link: ImpairedLink | null = null;
   #controller: AbortController | null = null;
   /** Timer for the planned leave and, after that, for the end of the grace period. */
   #stop: TimerEntry;
@@ -64,48 +64,48 @@ class Life implements RunningLife, EndpointContext {
   #session: SessionState = 'none';
   #isJoined = false;
   #hasFailed = false;
-  #isGone = false;
+  #hasEnded = false;
 
-  constructor(scope: LifeScope, life: EndpointLife, dueMs: number, onGone: OnGone) {
+  constructor(scope: SessionScope, planned: PlannedSession, dueMs: number, onEnd: OnSessionEnd) {
     this.#scope = scope;
-    this.life = life;
+    this.planned = planned;
     this.dueMs = dueMs;
-    this.#onGone = onGone;
+    this.#onEnd = onEnd;
     this.#graceMs = scope.group.gracefulStopMs;
     this.#stop = this.#planLeave(this.stopAtMs);
   }
 
   get endpointIndex(): number {
-    return this.life.endpointIndex;
+    return this.planned.endpointIndex;
   }
-  get lifeIndex(): number {
-    return this.life.lifeIndex;
+  get sessionIndex(): number {
+    return this.planned.sessionIndex;
   }
   get values(): Readonly<Record<string, string>> {
-    this.#values ??= this.#scope.valuesOf(this.life);
+    this.#values ??= this.#scope.valuesOf(this.planned);
     return this.#values;
   }
   get rng(): Rng {
-    const { groupIndex, endpointIndex, lifeIndex } = this.life;
-    this.#rng ??= keyedRng(this.#scope.seed, groupIndex, endpointIndex, lifeIndex);
+    const { groupIndex, endpointIndex, sessionIndex } = this.planned;
+    this.#rng ??= keyedRng(this.#scope.seed, groupIndex, endpointIndex, sessionIndex);
     return this.#rng;
   }
-  get mile(): Mile {
-    if (this.#mile === null) {
-      const { groupIndex, endpointIndex, lifeIndex } = this.life;
-      this.#mile = new Mile(this.#scope.timers, hashInts(this.#scope.seed, groupIndex, endpointIndex, lifeIndex));
+  get impairedLink(): ImpairedLink {
+    if (this.#link === null) {
+      const { groupIndex, endpointIndex, sessionIndex } = this.planned;
+      this.#link = new ImpairedLink(this.#scope.timers, hashInts(this.#scope.seed, groupIndex, endpointIndex, sessionIndex));
       this.reimpair();
     }
-    return this.#mile;
+    return this.#link;
   }
   get #part(): GroupPart {
     return this.#scope.group.partOf(this.endpointIndex);
   }
-  get share(): EndpointShare {
+  get partition(): EndpointPartition {
     return this.#scope.share;
   }
   get stopAtMs(): number {
-    return this.#scope.runStartMs + this.life.stopMs;
+    return this.#scope.runStartMs + this.planned.stopMs;
   }
   get runStartMs(): number {
     return this.#scope.runStartMs;
@@ -126,11 +126,11 @@ class Life implements RunningLife, EndpointContext {
   get fail(): EndpointContext['fail'] {
     return (cause, example, fields) => {
       this.#hasFailed = true;
-      this.#scope.group.sessions.hit(this.life.meetingIndex);
+      this.#scope.group.sessions.hit(this.planned.meetingIndex);
       this.#scope.group.targetFault(cause, example, fields);
     };
   }
-  get broken(): EndpointContext['broken'] {
+  get reportGeneratorError(): EndpointContext['reportGeneratorError'] {
     return (cause, example) => {
       this.#hasFailed = true;
       this.#scope.group.generatorFault(cause, example);
@@ -143,7 +143,7 @@ class Life implements RunningLife, EndpointContext {
       this.#part.joinDuration.record(this.#scope.timers.nowMs() - this.dueMs);
     };
   }
-  get thrownOut(): EndpointContext['thrownOut'] {
+  get disconnected(): EndpointContext['disconnected'] {
     return () => {
       this.#hasFailed = true;
       this.#isJoined = false;
@@ -152,17 +152,17 @@ class Life implements RunningLife, EndpointContext {
 
   session(event: SessionEvent): void {
     const { group, timers } = this.#scope;
-    if (!this.#isGone) this.#session = group.sessions.step(this.#session, event, timers.nowMs());
+    if (!this.#hasEnded) this.#session = group.sessions.step(this.#session, event, timers.nowMs());
   }
 
-  scored(media: ScoredMedia, score: number): void {
-    this.#scope.group.sessions.scored(this.life.meetingIndex, media, score);
+  reportScore(media: ScoredMedia, score: number): void {
+    this.#scope.group.sessions.scored(this.planned.meetingIndex, media, score);
   }
 
   start(): void {
     const { group, timers } = this.#scope;
     group.load.started++;
-    group.sessions.attend(this.life.meetingIndex, 1);
+    group.sessions.attend(this.planned.meetingIndex, 1);
     for (const level of [group.load, group.all]) {
       level.active++;
       level.activePeak = Math.max(level.activePeak, level.active);
@@ -170,13 +170,13 @@ class Life implements RunningLife, EndpointContext {
     this.#part.startLateness.record(timers.nowMs() - this.dueMs);
     // A synchronous throw from create() or run() must behave like a rejection, because the owner has not registered
     // this session yet.
-    this.#live().then(
-      () => this.#gone(),
+    this.#run().then(
+      () => this.#end(),
       (error) => this.#crashed(error),
     );
   }
 
-  #live(): Promise<void> {
+  #run(): Promise<void> {
     try {
       this.#endpoint = this.#part.factory.create(this);
       return this.#endpoint.run();
@@ -186,7 +186,7 @@ class Life implements RunningLife, EndpointContext {
   }
 
   leave(reason: LeaveReason, graceMs: number): void {
-    if (this.#isGone || this.leaving !== null) return;
+    if (this.#hasEnded || this.leaving !== null) return;
     const { timers } = this.#scope;
     timers.cancel(this.#stop);
     this.#graceMs = graceMs;
@@ -197,21 +197,21 @@ class Life implements RunningLife, EndpointContext {
   }
 
   leaveAt(atMs: number): void {
-    if (this.#isGone || this.leaving !== null || this.#stop.atMs === atMs) return;
+    if (this.#hasEnded || this.leaving !== null || this.#stop.atMs === atMs) return;
     this.#scope.timers.cancel(this.#stop);
     this.#stop = this.#planLeave(atMs);
   }
 
   cut(): void {
-    if (this.#isGone || this.leaving !== null) return;
-    const mile = this.#mile;
+    if (this.#hasEnded || this.leaving !== null) return;
+    const mile = this.#link;
     if (mile !== null) mile.isCut = true;
     this.#endpoint?.cut?.();
     if (mile !== null) mile.isCut = false;
   }
 
   reimpair(): void {
-    this.#mile?.set([this.#part.impairment, ...this.#scope.impairmentsOf(this.life)]);
+    this.#link?.set([this.#part.impairment, ...this.#scope.impairmentsOf(this.planned)]);
   }
 
   #planLeave(atMs: number): TimerEntry {
@@ -223,35 +223,35 @@ class Life implements RunningLife, EndpointContext {
     const { group } = this.#scope;
     group.generatorFault('overstayed', `endpoint ${this.endpointIndex} had not left ${this.#graceMs} ms after it was asked to`);
     this.#hasFailed = true;
-    this.#gone();
+    this.#end();
   }
 
   #crashed(error: unknown): void {
     this.#hasFailed = true;
     this.#isJoined = false;
     this.#scope.group.generatorFault('contract-broken', `endpoint ${this.endpointIndex}: ${describe(error)}`);
-    this.#gone();
+    this.#end();
   }
 
-  #gone(): void {
-    if (this.#isGone) return;
+  #end(): void {
+    if (this.#hasEnded) return;
     this.session('over');
-    this.#isGone = true;
+    this.#hasEnded = true;
     const { group, timers } = this.#scope;
     timers.cancel(this.#stop);
-    group.sessions.attend(this.life.meetingIndex, -1);
+    group.sessions.attend(this.planned.meetingIndex, -1);
     group.load.active--;
     group.all.active--;
     // An endpoint that never joined or was disconnected has failed as a whole. Individual failures appear in the error
     // counts.
     if (this.#hasFailed && !this.#isJoined) group.load.failed++;
     else group.load.finished++;
-    this.#onGone(this.life);
+    this.#onEnd(this.planned);
   }
 }
 
-export function startLife(scope: LifeScope, life: EndpointLife, dueMs: number, onGone: OnGone): RunningLife {
-  const running = new Life(scope, life, dueMs, onGone);
+export function startSession(scope: SessionScope, planned: PlannedSession, dueMs: number, onEnd: OnSessionEnd): RunningSession {
+  const running = new EndpointSession(scope, planned, dueMs, onEnd);
   running.start();
   return running;
 }

@@ -10,7 +10,7 @@ import { meetingValues } from '../plan/substitute.ts';
 import type { ClaimId, FromWorker } from './protocol.ts';
 import { createProvisioner, type Provisioner } from './provision.ts';
 
-export interface MeetingDesk {
+export interface MeetingRegistry {
   readonly learn: (facts: readonly MeetingFacts[]) => void;
   readonly factsOf: (meeting: number) => MeetingFacts | null;
   readonly provision: (id: ClaimId, meetings: readonly number[]) => void;
@@ -18,7 +18,7 @@ export interface MeetingDesk {
   readonly close: () => Promise<void>;
 }
 
-export interface MeetingDeskInit {
+export interface MeetingRegistryInit {
   readonly scenario: ValidScenario;
   readonly clock: Clock;
   readonly admitTarget: (url: string) => void;
@@ -28,32 +28,32 @@ export interface MeetingDeskInit {
 }
 
 /** Facts per message. Smaller chunks reach waiting endpoints sooner, but each costs a log entry. */
-const FACTS_PER_ANSWER = 25;
+const FACTS_PER_MESSAGE = 25;
 
-export function createMeetingDesk({ scenario, clock, admitTarget, send, readFile, trace }: MeetingDeskInit): MeetingDesk {
+export function createMeetingRegistry({ scenario, clock, admitTarget, send, readFile, trace }: MeetingRegistryInit): MeetingRegistry {
   const known = new Map<number, MeetingFacts>();
   const stopping = new AbortController();
-  const provisionerOf = (call: MeetingCall | null | undefined, makes: boolean): Provisioner | null => {
+  const provisionerOf = (call: MeetingCall | null | undefined, isCreating: boolean): Provisioner | null => {
     if (call === null || call === undefined) return null;
-    const valuesOf = (meeting: number) => meetingValues(scenario, meeting, makes ? null : (known.get(meeting) ?? null));
-    return createProvisioner({ call, clock, admitTarget, valuesOf, signal: stopping.signal, readFile, trace }, makes);
+    const valuesOf = (meeting: number) => meetingValues(scenario, meeting, isCreating ? null : (known.get(meeting) ?? null));
+    return createProvisioner({ call, clock, admitTarget, valuesOf, signal: stopping.signal, readFile, trace }, isCreating);
   };
-  const maker = provisionerOf(scenario.meetings?.provision, true);
+  const creator = provisionerOf(scenario.meetings?.provision, true);
   const remover = provisionerOf(scenario.meetings?.teardown, false);
 
   const make = async (id: ClaimId, meetings: readonly number[]): Promise<void> => {
-    let piece: MeetingFacts[] = [];
+    let chunk: MeetingFacts[] = [];
     const flush = (): void => {
-      if (piece.length > 0) send({ type: 'provisioned', id, facts: piece });
-      piece = [];
+      if (chunk.length > 0) send({ type: 'provisioned', id, facts: chunk });
+      chunk = [];
     };
     const keep = (facts: MeetingFacts): void => {
       known.set(facts.meeting, facts);
-      piece.push(facts);
-      if (piece.length >= FACTS_PER_ANSWER) flush();
+      chunk.push(facts);
+      if (chunk.length >= FACTS_PER_MESSAGE) flush();
     };
-    if (maker === null) for (const meeting of meetings) keep({ meeting, values: {} });
-    const result = maker === null ? { message: null } : await maker.callAll(meetings, keep);
+    if (creator === null) for (const meeting of meetings) keep({ meeting, values: {} });
+    const result = creator === null ? { message: null } : await creator.callAll(meetings, keep);
     flush();
     if (result.message !== null) send({ type: 'provision-failed', id, message: result.message });
   };
@@ -79,7 +79,7 @@ export function createMeetingDesk({ scenario, clock, admitTarget, send, readFile
     },
     async close() {
       stopping.abort();
-      await Promise.allSettled([maker?.close(), remover?.close()]);
+      await Promise.allSettled([creator?.close(), remover?.close()]);
     },
   };
 }

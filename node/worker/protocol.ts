@@ -2,15 +2,15 @@
 // claims and leases, and the worker owns endpoints. A worker exits immediately when its channel closes, because its
 // node is dead. It stops its load when its grant expires, even if its node is paused or hung.
 
-import type { MeetingFacts, ScaleOrder, Shard } from '../plan/plan-types.ts';
-import type { Trouble } from '../plan/trouble.ts';
+import type { MeetingFacts, ScaleCommand, Shard } from '../plan/plan-types.ts';
+import type { ClientFault } from '../plan/trouble.ts';
 import type { ErrorCount, GroupLoad, Series } from '../report/stats-types.ts';
 
 /** Claim id as it appears in samples: `${shard}.${epoch}`. */
 export type ClaimId = string;
 
 /** A scheduled client fault that lists all its groups. Times are on the machine's monotonic clock. */
-export interface TimedTrouble extends Trouble {
+export interface TimedClientFault extends ClientFault {
   readonly id: string;
   readonly seed: number;
   readonly atMs: number;
@@ -47,12 +47,12 @@ export type ToWorker =
       readonly t0Ms: number;
       readonly fromMs: number;
       readonly restartRatePerS: number;
-      readonly scales: readonly ScaleOrder[];
+      readonly scales: readonly ScaleCommand[];
     }
   | { readonly type: 'stop'; readonly ids: readonly ClaimId[]; readonly graceMs: number; readonly reason: string }
   | { readonly type: 'grant'; readonly untilMs: number }
-  | { readonly type: 'scale'; readonly scale: ScaleOrder }
-  | { readonly type: 'trouble'; readonly trouble: TimedTrouble }
+  | { readonly type: 'scale'; readonly scale: ScaleCommand }
+  | { readonly type: 'trouble'; readonly trouble: TimedClientFault }
   /** Ends a client fault early. */
   | { readonly type: 'relieve'; readonly id: string }
   /** Requests an immediate delta. */

@@ -7,22 +7,22 @@ import { exponentialBackoffMs } from '../base/retry.ts';
 import { createRng } from '../base/rng.ts';
 import type { Trace } from '../base/trace.ts';
 import type { FileReader } from '../http/bodies.ts';
-import { type Call, compileCall } from '../http/call.ts';
-import { Caller } from '../http/caller.ts';
+import { type CompiledRequest, compileRequest } from '../http/call.ts';
+import { HttpSession } from '../http/caller.ts';
 import { ResponseDescriptions } from '../http/complaint.ts';
 import { createCookieJar } from '../http/cookies.ts';
-import { loadLink } from '../http/link.ts';
-import { createTransport, type Transport } from '../http/transport.ts';
+import { loadConnectionSettings } from '../http/link.ts';
+import { createHttpTransport, type HttpTransport } from '../http/transport.ts';
 import type { MeetingFacts } from '../plan/plan-types.ts';
 import type { MeetingCall } from '../plan/scenario-types.ts';
-import type { Values } from '../plan/template.ts';
+import type { TemplateValues } from '../plan/template.ts';
 
 export interface ProvisionInit {
   readonly call: MeetingCall;
   readonly clock: Clock;
   readonly admitTarget: (url: string) => void;
   /** Returns the template values for one meeting's call. */
-  readonly valuesOf: (meeting: number) => Values;
+  readonly valuesOf: (meeting: number) => TemplateValues;
   readonly signal: AbortSignal;
   readonly readFile: FileReader;
   readonly trace?: Trace | undefined;
@@ -56,10 +56,10 @@ export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean):
   const { clock, admitTarget, signal, readFile } = init;
   const { method, timeout: timeoutMs, expect, rate, json } = init.call;
   // An empty `json:` means no body here.
-  const call = compileCall({ ...init.call, json: json ?? undefined }, { method, timeoutMs, expect, quotesAnswers: true, readFile });
+  const call = compileRequest({ ...init.call, json: json ?? undefined }, { method, timeoutMs, expect, keepsBodyStart: true, readFile });
   const connectionsMax = CONCURRENT_MAX;
-  const shared = { connections: 'shared', connectionsMax, keepAlive: true, link: loadLink(init.call, readFile) } as const;
-  const transport = createTransport({ ...shared, clock, admitTarget, timeoutMs, figures: null, trace: init.trace });
+  const shared = { connections: 'shared', connectionsMax, keepAlive: true, link: loadConnectionSettings(init.call, readFile) } as const;
+  const transport = createHttpTransport({ ...shared, clock, admitTarget, timeoutMs, figures: null, trace: init.trace });
   const made = new Map<number, MeetingFacts>();
   let nextAtMs = 0;
 
@@ -73,8 +73,8 @@ export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean):
     if (known !== undefined) return { facts: known };
     let outcome: CallOutcome = STOPPED;
     for (let tries = 0; tries < TRIES_MAX && !signal.aborted; tries++) {
-      const askedMs = 'facts' in outcome ? 0 : outcome.retryAfterMs;
-      if (tries > 0) await clock.until(clock.nowMs() + Math.max(askedMs, exponentialBackoffMs(RETRY_MS_FIRST, tries)), signal);
+      const retryAfterMs = 'facts' in outcome ? 0 : outcome.retryAfterMs;
+      if (tries > 0) await clock.until(clock.nowMs() + Math.max(retryAfterMs, exponentialBackoffMs(RETRY_MS_FIRST, tries)), signal);
       await turn();
       if (signal.aborted) break;
       outcome = await callOnce(init, call, transport, meeting);
@@ -110,13 +110,17 @@ export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean):
   };
 }
 
-async function callOnce(init: ProvisionInit, call: Call, transport: Transport, meeting: number): Promise<CallOutcome> {
+async function callOnce(init: ProvisionInit, call: CompiledRequest, transport: HttpTransport, meeting: number): Promise<CallOutcome> {
   const { clock, signal } = init;
   const values = init.valuesOf(meeting);
   const problems: { readonly cause: string; readonly example: string }[] = [];
   const note = (cause: string, example: string): void => void problems.push({ cause, example });
   // Meetings belong to different users, so no state carries over from the previous call.
-  const caller = new Caller(transport, { values, fail: note, broken: note, signal, rng: createRng(meeting) }, createCookieJar());
+  const caller = new HttpSession(
+    transport,
+    { values, fail: note, reportGeneratorError: note, signal, rng: createRng(meeting) },
+    createCookieJar(),
+  );
   const cut = (): void => caller.leaveBy(clock.nowMs());
   signal.addEventListener('abort', cut, { once: true });
   // Messages concern one meeting, so they name the actual URL.

@@ -3,13 +3,13 @@
 // counts.
 
 import type { SessionEvent } from '../endpoints/endpoint.ts';
-import { type MeetingScore, meetingRows, POOR_BELOW, type ScoredMedia, SESSION_ROW } from '../report/session-rows.ts';
+import { type MeetingScore, meetingRows, POOR_SCORE_BELOW, type ScoredMedia, SESSION_ROW } from '../report/session-rows.ts';
 import type { Recorder, Series } from '../report/stats-types.ts';
 
 /** The connection state of one endpoint session. A number is the time at which it dropped, if it has not reconnected. */
 export type SessionState = 'none' | 'up' | number;
 
-export interface Sessions {
+export interface SessionCounters {
   readonly step: (state: SessionState, event: SessionEvent, nowMs: number) => SessionState;
   /** Records that an endpoint joins (1) or leaves (-1) its meeting. A negative index means no meeting. */
   readonly attend: (meeting: number, by: 1 | -1) => void;
@@ -19,7 +19,7 @@ export interface Sessions {
   readonly takeMeetings: () => Series[];
 }
 
-export function createSessions(group: string, recorder: Recorder): Sessions {
+export function createSessionCounters(group: string, recorder: Recorder): SessionCounters {
   const up = recorder.gauge(SESSION_ROW.up);
   const out = recorder.gauge(SESSION_ROW.out);
   const begun = recorder.counter(SESSION_ROW.begun);
@@ -57,15 +57,15 @@ export function createSessions(group: string, recorder: Recorder): Sessions {
       if (attending.has(meeting)) hit.add(meeting);
     },
     scored(meeting, media, score) {
-      if (score >= POOR_BELOW[media] || !attending.has(meeting)) return;
+      if (score >= POOR_SCORE_BELOW[media] || !attending.has(meeting)) return;
       const key = `${meeting} ${media}`;
-      if (score < (poor.get(key)?.score ?? POOR_BELOW[media])) poor.set(key, { meeting, media, score });
+      if (score < (poor.get(key)?.score ?? POOR_SCORE_BELOW[media])) poor.set(key, { meeting, media, score });
     },
     takeMeetings() {
       const rows = meetingRows(group, attending.keys(), hit, [...poor.values()]);
       poor.clear();
       hit.clear();
-      for (const [meeting, lives] of attending) if (lives === 0) attending.delete(meeting);
+      for (const [meeting, count] of attending) if (count === 0) attending.delete(meeting);
       return rows;
     },
   };

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { parseScenario } from '../../scenarios/parse.ts';
 import type { Clock } from '../base/clock.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
-import type { GeneratorNotes } from '../endpoints/endpoint.ts';
+import type { GeneratorHealthReporter } from '../endpoints/endpoint.ts';
 import type { ValidScenario } from '../plan/scenario-types.ts';
 import type { Statistics } from '../report/stats.ts';
 import type { EndpointRegistry } from '../runtime/registry.ts';
@@ -15,23 +15,26 @@ import { closeParts, type LevelCounts, prepareGroup, type WorkerGroup } from './
 import type { ToWorker } from './protocol.ts';
 import { createAdmission } from './targets.ts';
 
-export interface SetUpParts {
+export interface WorkerSetupDependencies {
   readonly types: EndpointRegistry;
   readonly statistics: Statistics;
   readonly clock: Clock;
   readonly wallNowMs: () => number;
-  readonly health: GeneratorNotes;
+  readonly health: GeneratorHealthReporter;
   readonly onGeneratorFault: (cause: string) => void;
 }
 
-export interface SetUp {
+export interface WorkerSetup {
   readonly scenario: ValidScenario;
   /** By group index. */
   readonly groups: readonly WorkerGroup[];
   readonly admitTarget: (url: string) => void;
 }
 
-export async function setUp(message: Extract<ToWorker, { type: 'setup' }>, parts: SetUpParts): Promise<Result<SetUp>> {
+export async function setUpWorker(
+  message: Extract<ToWorker, { type: 'setup' }>,
+  parts: WorkerSetupDependencies,
+): Promise<Result<WorkerSetup>> {
   const { scenarioText, scenarioFile, scenarioFolder, variables, targets, workFolder } = message;
   const files = filesIn(scenarioFolder);
   const parsed = parseScenario(scenarioText, scenarioFile, { variables, endpointTypes: [...parts.types.values()], files });

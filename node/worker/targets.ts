@@ -3,7 +3,7 @@
 // is rejected.
 
 import { hostPortOf } from '../base/host-port.ts';
-import type { Admission } from '../endpoints/endpoint.ts';
+import type { TargetAllowlist } from '../endpoints/endpoint.ts';
 
 /** Thrown to endpoint code that requests a target outside the manifest. */
 export class TargetRefused extends Error {
@@ -11,7 +11,7 @@ export class TargetRefused extends Error {
   readonly code = 'QUILT_TARGET_REFUSED';
 }
 
-export function createAdmission(patterns: readonly string[]): Admission {
+export function createAdmission(patterns: readonly string[]): TargetAllowlist {
   const admitted = new Set<string>();
   const tests = patterns.map(patternOf);
   const admit = (url: string): void => {

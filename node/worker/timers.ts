@@ -155,11 +155,11 @@ function push(heap: TimerEntry[], entry: TimerEntry): void {
 
 function pop(heap: TimerEntry[]): void {
   const last = heap.pop() as TimerEntry;
-  if (heap.length > 0) sink(heap, 0, last);
+  if (heap.length > 0) siftDown(heap, 0, last);
 }
 
 /** Sifts `entry` down from position `from`. */
-function sink(heap: TimerEntry[], from: number, entry: TimerEntry): void {
+function siftDown(heap: TimerEntry[], from: number, entry: TimerEntry): void {
   let index = from;
   for (;;) {
     let child = 2 * index + 1;

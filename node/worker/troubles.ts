@@ -4,68 +4,68 @@
 
 import type { Clock, TimerEntry } from '../base/clock.ts';
 import type { Impairment } from '../plan/impairment.ts';
-import type { EndpointLife } from '../plan/plan-types.ts';
-import { placesOf } from '../plan/trouble.ts';
-import type { RunningLife } from './life.ts';
-import type { TimedTrouble } from './protocol.ts';
+import type { PlannedSession } from '../plan/plan-types.ts';
+import { endpointRanker } from '../plan/trouble.ts';
+import type { RunningSession } from './life.ts';
+import type { TimedClientFault } from './protocol.ts';
 
-export interface Troubles {
-  readonly add: (trouble: TimedTrouble) => void;
+export interface ClientFaults {
+  readonly add: (fault: TimedClientFault) => void;
   /** Ends a fault, or cancels one that has not begun. */
   readonly end: (id: string) => void;
-  readonly impairmentsOf: (life: EndpointLife) => Impairment[];
+  readonly impairmentsOf: (session: PlannedSession) => Impairment[];
 }
 
-export interface TroublesInit {
+export interface ClientFaultsInit {
   readonly clock: Pick<Clock, 'at' | 'cancel'>;
   /** By group index. */
   readonly groupNames: readonly string[];
-  readonly running: () => readonly Pick<RunningLife, 'life' | 'cut' | 'reimpair'>[];
+  readonly running: () => readonly Pick<RunningSession, 'planned' | 'cut' | 'reimpair'>[];
 }
 
-interface Known {
-  readonly meets: (life: EndpointLife) => boolean;
+interface ScheduledFault {
+  readonly affects: (session: PlannedSession) => boolean;
   /** Null until the fault begins. */
   impairment: Impairment | null;
   timer: TimerEntry;
 }
 
-export function createTroubles({ clock, groupNames, running }: TroublesInit): Troubles {
-  const known = new Map<string, Known>();
-  const met = ({ meets }: Known) => running().filter(({ life }) => meets(life));
+export function createClientFaults({ clock, groupNames, running }: ClientFaultsInit): ClientFaults {
+  const known = new Map<string, ScheduledFault>();
+  const affectedBy = ({ affects }: ScheduledFault) => running().filter(({ planned: session }) => affects(session));
 
-  function begin({ id, what, untilMs }: TimedTrouble, trouble: Known): void {
+  function begin({ id, what, untilMs }: TimedClientFault, fault: ScheduledFault): void {
     if (what === 'cut') {
       known.delete(id);
-      for (const life of met(trouble)) life.cut();
+      for (const session of affectedBy(fault)) session.cut();
       return;
     }
-    trouble.impairment = what;
-    trouble.timer = clock.at(untilMs, () => end(id));
-    for (const life of met(trouble)) life.reimpair();
+    fault.impairment = what;
+    fault.timer = clock.at(untilMs, () => end(id));
+    for (const session of affectedBy(fault)) session.reimpair();
   }
 
   function end(id: string): void {
-    const trouble = known.get(id);
-    if (trouble === undefined) return;
+    const fault = known.get(id);
+    if (fault === undefined) return;
     known.delete(id);
-    clock.cancel(trouble.timer);
-    if (trouble.impairment !== null) for (const life of met(trouble)) life.reimpair();
+    clock.cancel(fault.timer);
+    if (fault.impairment !== null) for (const session of affectedBy(fault)) session.reimpair();
   }
 
   return {
     add(timed) {
       const { id, groups, share, seed, atMs } = timed;
-      const places = groupNames.map((name, index) => (groups.includes(name) ? placesOf('fault', seed, index) : null));
-      const trouble: Known = {
-        meets: ({ groupIndex, endpointIndex }) => (places[groupIndex]?.(endpointIndex) ?? 1) < share,
+      const rankByGroup = groupNames.map((name, index) => (groups.includes(name) ? endpointRanker('fault', seed, index) : null));
+      const fault: ScheduledFault = {
+        affects: ({ groupIndex, endpointIndex }) => (rankByGroup[groupIndex]?.(endpointIndex) ?? 1) < share,
         impairment: null,
-        timer: clock.at(atMs, () => begin(timed, trouble)),
+        timer: clock.at(atMs, () => begin(timed, fault)),
       };
-      known.set(id, trouble);
+      known.set(id, fault);
     },
     end,
-    impairmentsOf: (life) =>
-      [...known.values()].flatMap(({ meets, impairment }) => (impairment !== null && meets(life) ? [impairment] : [])),
+    impairmentsOf: (session) =>
+      [...known.values()].flatMap(({ affects, impairment }) => (impairment !== null && affects(session) ? [impairment] : [])),
   };
 }

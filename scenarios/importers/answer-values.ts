@@ -4,9 +4,9 @@
 
 import { jsonText, parseJson } from '../../node/base/json-path.ts';
 import { filters } from '../../node/plan/filters.ts';
-import type { Answer } from './recording.ts';
+import type { RecordedResponse } from './recording.ts';
 
-export interface Found {
+export interface ResponseValue {
   readonly value: string;
   /** Its name in the response, such as token, csrf_token or id. */
   readonly name: string;
@@ -22,14 +22,14 @@ export interface Found {
 const FOUND_MAX = 50_000;
 const VALUE_LENGTH_MAX = 16_384;
 /** Headers whose values a client never sends back. */
-const DULL_HEADERS =
+const IGNORED_HEADERS =
   /^(date|server|vary|via|age|expires|last-modified|connection|keep-alive|content-.*|cache-control|transfer-encoding|strict-transport-security|access-control-.*|x-powered-by|alt-svc|set-cookie|location)$/i;
 
-export function* valuesIn(answer: Answer): Generator<Found> {
-  yield* inHeaders(answer);
-  const json = /^\s*[[{]/.test(answer.text) ? parseJson(answer.text) : undefined;
+export function* responseValuesOf(response: RecordedResponse): Generator<ResponseValue> {
+  yield* inHeaders(response);
+  const json = /^\s*[[{]/.test(response.text) ? parseJson(response.text) : undefined;
   let count = 0;
-  for (const found of json === undefined ? inPage(answer.text) : inJson(json, '$', '')) {
+  for (const found of json === undefined ? inPage(response.text) : inJson(json, '$', '')) {
     if (found.value.length <= VALUE_LENGTH_MAX) yield found;
     if (++count > FOUND_MAX) return;
   }
@@ -37,7 +37,7 @@ export function* valuesIn(answer: Answer): Generator<Found> {
 
 const { isRawJSON } = JSON as unknown as { readonly isRawJSON: (value: unknown) => boolean };
 
-function* inJson(value: unknown, path: string, name: string): Generator<Found> {
+function* inJson(value: unknown, path: string, name: string): Generator<ResponseValue> {
   if (typeof value === 'object' && value !== null && !isRawJSON(value)) {
     for (const [key, inner] of Object.entries(value)) {
       const step = Array.isArray(value) ? `[${key}]` : /^[A-Za-z_$][\w$-]*$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
@@ -59,7 +59,7 @@ const IN_PAGE =
 /** Limited because each tag is searched for in the whole page. */
 const TAGS_MAX = 300;
 
-function* inPage(page: string): Generator<Found> {
+function* inPage(page: string): Generator<ResponseValue> {
   let tags = 0;
   for (const match of page.matchAll(IN_PAGE)) {
     const [text, key, quote, value] = match;
@@ -70,7 +70,7 @@ function* inPage(page: string): Generator<Found> {
   }
 }
 
-function* inTag(tag: string, page: string): Generator<Found> {
+function* inTag(tag: string, page: string): Generator<ResponseValue> {
   const name = attribute(tag, 'name');
   const value = attribute(tag, tag.startsWith('<m') || tag.startsWith('<M') ? 'content' : 'value');
   if (name === null || value === null || value.text === '') return;
@@ -101,10 +101,10 @@ function attribute(tag: string, name: string): Attribute | null {
   return { at: match.index, text, written, pattern: `${escapeRegex(before)}([^${quote || '\\s>'}]*)` };
 }
 
-function* inHeaders({ headers }: Answer): Generator<Found> {
+function* inHeaders({ headers }: RecordedResponse): Generator<ResponseValue> {
   for (const [header, value] of headers) {
     const name = header.toLowerCase();
-    const found = (text: string, regex: string | null, key = name): Found => ({
+    const found = (text: string, regex: string | null, key = name): ResponseValue => ({
       value: text,
       name: key,
       capture: regex === null ? { header: name } : { header: name, regex },
@@ -119,14 +119,17 @@ function* inHeaders({ headers }: Answer): Generator<Found> {
         if (text !== '') yield found(text, `(?:^|, )${escapeRegex(key)}=([^;]+)`, key);
       }
     }
-    if (DULL_HEADERS.test(name)) continue;
+    if (IGNORED_HEADERS.test(name)) continue;
     yield found(value, null);
     const [, scheme, token] = /^([A-Za-z]+) (\S+)$/.exec(value) ?? [];
     if (token !== undefined) yield found(token, `${scheme} (\\S+)`);
   }
 }
 
-function* inLocation(location: string, found: (text: string, regex: string | null, key?: string) => Found): Generator<Found> {
+function* inLocation(
+  location: string,
+  found: (text: string, regex: string | null, key?: string) => ResponseValue,
+): Generator<ResponseValue> {
   yield found(location, null);
   const [, path = '', query = ''] = /^([^?#]*)\??([^#]*)/.exec(location) ?? [];
   // Skip percent-encoded values, because the capture would send them back encoded.

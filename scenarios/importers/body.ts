@@ -2,14 +2,14 @@
 // `text` otherwise.
 
 import { parseJson } from '../../node/base/json-path.ts';
-import { type CarriedValues, JSON_FILTER } from './carried-values.ts';
+import { JSON_FILTER, type ValueCorrelator } from './carried-values.ts';
 import type { SentBody, SentPart } from './recording.ts';
 
 export const isJsonType = (contentType: string): boolean => /^[\w.-]+\/([\w.-]+\+)?json\s*(;|$)/i.test(contentType);
 const isFormType = (contentType: string): boolean => /^application\/x-www-form-urlencoded/i.test(contentType);
 
 /** Returns the body keys of a request. With `text`, the caller must set the content type. */
-export function bodyKeys(body: SentBody, contentType: string, values: CarriedValues): Readonly<Record<string, unknown>> {
+export function bodyKeys(body: SentBody, contentType: string, values: ValueCorrelator): Readonly<Record<string, unknown>> {
   if ('path' in body) return { file: body.path };
   if ('parts' in body) return { multipart: multipartOf(body.parts, values) };
   const { text } = body;
@@ -34,7 +34,7 @@ function isFaithful(text: string, json: unknown): boolean {
 
 const { isRawJSON } = JSON as unknown as { readonly isRawJSON: (value: unknown) => boolean };
 
-function jsonOf(json: unknown, name: string, values: CarriedValues): unknown {
+function jsonOf(json: unknown, name: string, values: ValueCorrelator): unknown {
   if (typeof json === 'string') return values.write(json, { in: 'json', name });
   if (Array.isArray(json)) return json.map((item) => jsonOf(item, name, values));
   if (typeof json === 'number' || isRawJSON(json)) {
@@ -51,7 +51,7 @@ function jsonOf(json: unknown, name: string, values: CarriedValues): unknown {
 const FORM = /^[\w.~*+[\]%-]+=[^&]*(&[\w.~*+[\]%-]+=[^&]*)*$/;
 
 /** Returns undefined if a `form` would not reproduce the same fields in the same order. */
-function formOf(text: string, values: CarriedValues): Readonly<Record<string, string | string[]>> | undefined {
+function formOf(text: string, values: ValueCorrelator): Readonly<Record<string, string | string[]>> | undefined {
   const fields = [...new URLSearchParams(text)];
   const grouped = Map.groupBy(fields, ([name]) => name);
   const isInOrder = [...grouped.values()].flat().every((field, index) => field === fields[index]);
@@ -65,17 +65,17 @@ function formOf(text: string, values: CarriedValues): Readonly<Record<string, st
 
 const oneOrMany = <Value>(all: Value[]): Value | Value[] => (all.length === 1 ? (all[0] as Value) : all);
 
-function multipartOf(parts: readonly SentPart[], values: CarriedValues): Readonly<Record<string, unknown>> {
+function multipartOf(parts: readonly SentPart[], values: ValueCorrelator): Readonly<Record<string, unknown>> {
   const written = new Map<string, unknown[]>();
   for (const { name, text, file, type, path } of parts) {
-    const told = { ...(file === undefined ? {} : { name: values.literal(file) }), ...(type === undefined ? {} : { type }) };
+    const attributes = { ...(file === undefined ? {} : { name: values.literal(file) }), ...(type === undefined ? {} : { type }) };
     const value = values.write(text, { in: 'form', name });
     const part =
       path !== undefined
-        ? { file: path, ...told }
+        ? { file: path, ...attributes }
         : type === undefined && file === undefined
           ? value
-          : { text: value, type: 'text/plain', ...told };
+          : { text: value, type: 'text/plain', ...attributes };
     written.set(name, [...(written.get(name) ?? []), part]);
   }
   return Object.fromEntries([...written].map(([name, all]) => [name, oneOrMany(all)]));

@@ -2,17 +2,17 @@
 // request sends back becomes a capture, and a password or key becomes a variable. All other text is written literally,
 // with `${` escaped. A value that the user sent before any response contained it is treated as user input.
 
-import { type Found, valuesIn } from './answer-values.ts';
-import type { Answer } from './recording.ts';
+import { type ResponseValue, responseValuesOf } from './answer-values.ts';
+import type { RecordedResponse } from './recording.ts';
 
 /** Where a value occurs in a request. The surrounding names distinguish short IDs from other numbers. */
-export interface Place {
+export interface ValueLocation {
   readonly in: 'path' | 'query' | 'header' | 'json' | 'form' | 'text';
   /** The field name, or the preceding segment in a path. */
   readonly name: string;
 }
 
-interface Origin extends Found {
+interface Origin extends ResponseValue {
   readonly request: number;
 }
 
@@ -52,7 +52,7 @@ function unusedName(text: string, isTaken: (name: string) => boolean): string {
 
 const singular = (word: string): string => word.toLowerCase().replace(/ies$/, 'y').replace(/s$/, '');
 
-export class CarriedValues {
+export class ValueCorrelator {
   /** Escapes recorded text for use in a scenario. */
   readonly literal: (text: string) => string;
   /** Default values by variable name. */
@@ -75,10 +75,10 @@ export class CarriedValues {
   }
 
   /** Records the values of a response. `url` provides context: IDs in the response to /rooms are room IDs. */
-  learn(request: number, url: string, answer: Answer): void {
+  learn(request: number, url: string, response: RecordedResponse): void {
     const wanted = this.#wanted;
     if (wanted === undefined) return;
-    for (const found of valuesIn(answer)) {
+    for (const found of responseValuesOf(response)) {
       const { value } = found;
       if (!wanted.has(value) || this.#sent.has(value) || !(isToken(value) || isId(value))) continue;
       const origins = this.#origins.get(value) ?? [];
@@ -99,15 +99,16 @@ export class CarriedValues {
   }
 
   /** Converts a sent value to a capture reference, a variable or a literal. `filter` is the template filter that its position needs. */
-  write(text: string, place: Place, filter = ''): string {
+  write(text: string, location: ValueLocation, filter = ''): string {
     if (text === '') return '';
-    const origin = this.#originOf(text, place);
+    const origin = this.#originOf(text, location);
     this.#sent.add(text);
     if (origin !== undefined) return this.#reference(text, origin, filter);
-    const isSecret = place.in === 'header' ? SECRET_HEADER.test(place.name) : place.in !== 'path' && isSecretField(place.name, text);
+    const isSecret =
+      location.in === 'header' ? SECRET_HEADER.test(location.name) : location.in !== 'path' && isSecretField(location.name, text);
     // A variable's default cannot contain a template reference, and neither can an override.
     if (!isSecret || text.includes('${')) return this.literal(text);
-    return this.#variable(place.name, filter === JSON_FILTER ? Number(text) : text, filter === JSON_FILTER ? '' : filter);
+    return this.#variable(location.name, filter === JSON_FILTER ? Number(text) : text, filter === JSON_FILTER ? '' : filter);
   }
 
   /** Handles a value after a scheme word, such as `Bearer TOKEN` or `Token token=...`. */
@@ -140,15 +141,15 @@ export class CarriedValues {
     return `\${vars.${own}${filter}}`;
   }
 
-  #originOf(text: string, place: Place): Origin | undefined {
+  #originOf(text: string, location: ValueLocation): Origin | undefined {
     const origins = this.#origins.get(text);
     if (origins === undefined || isToken(text)) return origins?.[0];
     // Matches a value that is sent back under the same name, such as passcode.
-    const same = text.length < SAME_LENGTH_MIN ? undefined : origins.find(({ name }) => name === place.name);
-    if (same !== undefined || (place.in !== 'path' && !ID_NAME.test(place.name))) return same;
+    const same = text.length < SAME_LENGTH_MIN ? undefined : origins.find(({ name }) => name === location.name);
+    if (same !== undefined || (location.in !== 'path' && !ID_NAME.test(location.name))) return same;
     const ids = origins.filter(({ name }) => ID_NAME.test(name));
     // room_id and /rooms/7 refer to IDs that came from rooms.
-    const about = singular(place.in === 'path' ? place.name : place.name.replace(/[_-]?(id|uuid|key|code|number|no)$/i, ''));
+    const about = singular(location.in === 'path' ? location.name : location.name.replace(/[_-]?(id|uuid|key|code|number|no)$/i, ''));
     if (about === '') return ids.length === 1 ? ids[0] : undefined;
     return ids.find(({ context }) => context.includes(about));
   }
@@ -156,12 +157,12 @@ export class CarriedValues {
   #reference(text: string, { request, name, capture, isHtml }: Origin, filter: string): string {
     const captures = this.#captures[request] ?? new Map<string, unknown>();
     this.#captures[request] = captures;
-    const mark = `${request} ${text}`;
-    let own = this.#names.get(mark);
+    const key = `${request} ${text}`;
+    let own = this.#names.get(key);
     if (own === undefined) {
       const taken = new Set(this.#names.values());
       own = unusedName(name, (each) => taken.has(each));
-      this.#names.set(mark, own);
+      this.#names.set(key, own);
       captures.set(own, capture);
     }
     return `\${captured.${own}${isHtml ? ' | html' : filter}}`;

@@ -38,7 +38,7 @@ export function cmdCommands(text: string): readonly (readonly string[])[] {
   for (const character of charactersOf(text)) {
     if (character !== null) line += character;
     else {
-      const words = wordsOf(line, isByBrowser);
+      const words = argumentsOf(line, isByBrowser);
       if (words.length > 0) commands.push(words);
       line = '';
     }
@@ -47,7 +47,7 @@ export function cmdCommands(text: string): readonly (readonly string[])[] {
 }
 
 /** Splits a line into arguments. Backslashes are special only before a quote, and two quotes inside quotes are one. */
-function wordsOf(line: string, isDoubled: boolean): string[] {
+function argumentsOf(line: string, isDoubled: boolean): string[] {
   const words: string[] = [];
   let word: string | null = null;
   let isQuoted = false;

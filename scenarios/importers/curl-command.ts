@@ -3,7 +3,7 @@
 // that only affect terminal output (-s, -o, -w) are ignored.
 
 import { fail, ok, type Result } from '../../node/base/errors.ts';
-import type { Field, SentBody, SentPart, SentRequest } from './recording.ts';
+import type { RecordedHeader, SentBody, SentPart, SentRequest } from './recording.ts';
 
 export interface CurlCommand {
   readonly requests: readonly SentRequest[];
@@ -49,20 +49,21 @@ const VALUED = words(`C D h K o P Q r t w Y y z
   socks5-hostname speed-limit speed-time stderr time-cond tls-max tls13-ciphers tlsauthtype tlspassword tlsuser trace trace-ascii
   trace-config unix-socket variable write-out`);
 /** Options that change the request or its destination, and have no equivalent in a scenario. */
-const TOLD = words(`r K z abstract-unix-socket aws-sigv4 config connect-to preproxy proxy1.0 range request-target resolve socks4 socks4a
+const UNSUPPORTED =
+  words(`r K z abstract-unix-socket aws-sigv4 config connect-to preproxy proxy1.0 range request-target resolve socks4 socks4a
   socks5 socks5-hostname time-cond unix-socket ntlm negotiate anyauth`);
 
 /** The file name that replaces standard input. */
 const GIVEN_FILE = './body.txt';
 
 /** The accumulated options of one command. */
-class Command {
+class CurlOptions {
   readonly urls: string[] = [];
-  readonly headers: Field[] = [];
+  readonly headers: RecordedHeader[] = [];
   readonly data: string[] = [];
   readonly parts: SentPart[] = [];
   readonly options: Record<string, unknown> = {};
-  readonly terms: Record<string, unknown> = {};
+  readonly requestOptions: Record<string, unknown> = {};
   readonly tls: Record<string, string> = {};
   readonly notes: string[] = [];
   readonly query: string[] = [];
@@ -79,7 +80,7 @@ class Command {
   proxyUser: string | null = null;
 
   /** Returns the scenario-relative path for a file of the user, and adds a note about it. */
-  beside(path: string): string {
+  scenarioPathOf(path: string): string {
     if (path === '-') {
       this.notes.push(`data from standard input (@-) cannot be imported: save it as ${GIVEN_FILE.slice(2)} next to the scenario`);
       return GIVEN_FILE;
@@ -96,8 +97,8 @@ class Command {
 }
 
 /** `-d @file` names a file. Only one of several data options can be a file. */
-function addData(command: Command, value: string, mayBeFile: boolean): void {
-  if (mayBeFile && value.startsWith('@')) command.file = command.beside(value.slice(1));
+function addData(command: CurlOptions, value: string, mayBeFile: boolean): void {
+  if (mayBeFile && value.startsWith('@')) command.file = command.scenarioPathOf(value.slice(1));
   else command.data.push(value);
 }
 
@@ -107,22 +108,22 @@ function encodedData(value: string): string {
   return (name === '=' ? '' : name) + encodeURIComponent(content.toWellFormed());
 }
 
-function formPart(command: Command, written: string, isPlain: boolean): SentPart {
+function formPart(command: CurlOptions, written: string, isPlain: boolean): SentPart {
   const at = written.indexOf('=');
   const name = written.slice(0, at);
   const value = written.slice(at + 1);
   if (isPlain) return { name, text: value };
   // Postman also quotes file names.
-  const [, mark, content = '', said = ''] =
+  const [, prefix, content = '', attributes = ''] =
     /^([@<]?)("(?:[^"\\]|\\.)*"|.*?)(;\s*(?:type|filename|headers|encoder)=.*)?$/s.exec(value) ?? [];
   const text =
     content.startsWith('"') && content.endsWith('"') && content.length > 1 ? content.slice(1, -1).replace(/\\(.)/g, '$1') : content;
-  const type = /;\s*type=(.*?)(?=;\s*(?:filename|headers|encoder)=|$)/.exec(said)?.[1];
-  const file = /;\s*filename="?([^";]*)/.exec(said)?.[1];
-  return mark === '' ? { name, text, type, file } : { name, text: '', path: command.beside(text), type, file };
+  const type = /;\s*type=(.*?)(?=;\s*(?:filename|headers|encoder)=|$)/.exec(attributes)?.[1];
+  const file = /;\s*filename="?([^";]*)/.exec(attributes)?.[1];
+  return prefix === '' ? { name, text, type, file } : { name, text: '', path: command.scenarioPathOf(text), type, file };
 }
 
-function addHeader(command: Command, line: string): void {
+function addHeader(command: CurlOptions, line: string): void {
   if (line.startsWith('@')) command.notes.push(`the headers in ${line.slice(1)} were not imported`);
   const [, name, end, written = ''] = /^([^:;]+)([:;])([\s\S]*)$/.exec(line) ?? [];
   const value = written.trim();
@@ -130,7 +131,7 @@ function addHeader(command: Command, line: string): void {
   if (name !== undefined && (value !== '' || end === ';')) command.headers.push([name.trim(), value]);
 }
 
-type Handler = (command: Command, value: string) => void;
+type Handler = (command: CurlOptions, value: string) => void;
 
 const valued: Readonly<Record<string, Handler>> = {
   url: (command, value) => void command.urls.push(value),
@@ -152,7 +153,7 @@ const valued: Readonly<Record<string, Handler>> = {
   'form-string': (command, value) => void command.parts.push(formPart(command, value, true)),
   'upload-file': (command, value) => {
     command.isUpload = true;
-    command.file = command.beside(value);
+    command.file = command.scenarioPathOf(value);
   },
   user: (command, value) => {
     command.login = value;
@@ -168,10 +169,10 @@ const valued: Readonly<Record<string, Handler>> = {
     command.options.cookies = true;
   },
   'max-time': (command, value) => {
-    if (Number(value) > 0) command.terms.timeout = `${Number(value)}s`;
+    if (Number(value) > 0) command.requestOptions.timeout = `${Number(value)}s`;
   },
   retry: (command, value) => {
-    command.terms.retries = Math.min(20, Math.max(0, Math.trunc(Number(value)) || 0));
+    command.requestOptions.retries = Math.min(20, Math.max(0, Math.trunc(Number(value)) || 0));
   },
   proxy: (command, value) => {
     if (/^(https?:\/\/)?[^:/]/.test(value) && !/^socks/.test(value))
@@ -182,22 +183,22 @@ const valued: Readonly<Record<string, Handler>> = {
     command.proxyUser = value;
   },
   cacert: (command, value) => {
-    command.tls.ca = command.beside(value);
+    command.tls.ca = command.scenarioPathOf(value);
   },
   cert: (command, value) => {
     const [, file = value, pass] = /^([^:]*(?:^[A-Za-z]:[^:]*)?)(?::(.*))?$/.exec(value) ?? [];
-    command.tls[/\.(p12|pfx)$/i.test(file) ? 'pfx' : 'cert'] = command.beside(file);
+    command.tls[/\.(p12|pfx)$/i.test(file) ? 'pfx' : 'cert'] = command.scenarioPathOf(file);
     if (pass !== undefined) command.tls.passphrase = pass;
   },
   key: (command, value) => {
-    command.tls.key = command.beside(value);
+    command.tls.key = command.scenarioPathOf(value);
   },
   pass: (command, value) => {
     command.tls.passphrase = value;
   },
 };
 
-const switches: Readonly<Record<string, (command: Command) => void>> = {
+const switches: Readonly<Record<string, (command: CurlOptions) => void>> = {
   get: (command) => {
     command.isInQuery = true;
   },
@@ -239,15 +240,15 @@ export function curlAt(words: readonly string[]): number | null {
 /** `given` holds the arguments after `curl`. */
 export function readCurl(given: readonly string[]): Result<readonly CurlCommand[]> {
   const commands: CurlCommand[] = [];
-  let command = new Command();
+  let command = new CurlOptions();
   const end = (): void => {
     if (command.urls.length > 0) commands.push(finished(command));
-    command = new Command();
+    command = new CurlOptions();
   };
   const take = (option: string, value: string | undefined): boolean => {
     const name = option.length === 1 ? (SHORT[option] ?? option) : option;
     const handler = Object.hasOwn(valued, name) ? valued[name] : undefined;
-    if (TOLD.has(name))
+    if (UNSUPPORTED.has(name))
       command.notes.push(`not imported, because a scenario has no equivalent: ${option.length === 1 ? '-' : '--'}${option}`);
     if (handler !== undefined && value !== undefined) handler(command, value);
     if (handler !== undefined || VALUED.has(name)) return true;
@@ -282,8 +283,8 @@ export function readCurl(given: readonly string[]): Result<readonly CurlCommand[
   return fail({ code: 'QUILT_IMPORT', message: `cannot determine the target of this URL: ${unknown.url.slice(0, 100)}`, hint });
 }
 
-function finished(command: Command): CurlCommand {
-  const { urls, method, data, isJson, isInQuery, isHead, login, options, terms, tls, notes, proxyUser } = command;
+function finished(command: CurlOptions): CurlCommand {
+  const { urls, method, data, isJson, isInQuery, isHead, login, options, requestOptions, tls, notes, proxyUser } = command;
   const body = isInQuery ? null : bodyOf(command);
   if (isJson) {
     if (!command.hasHeader('content-type')) command.headers.push(['content-type', 'application/json']);
@@ -305,9 +306,9 @@ function finished(command: Command): CurlCommand {
       url,
       headers: command.headers,
       body,
-      answer: null,
+      response: null,
       thinkMs: 0,
-      terms,
+      requestOptions,
       login: (login ?? inUrl) === undefined ? undefined : { kind: command.isDigest ? 'digest' : 'basic', user, password },
     };
   });
@@ -319,7 +320,7 @@ function finished(command: Command): CurlCommand {
 const readableInUrl = (text: string): string =>
   text.replace(/%24%7B((?:vars|captured)\.\w+)%7D/g, '${$1}').replaceAll('%24%24%7B', '%24%7B');
 
-function bodyOf({ file, parts, data, isJson, notes }: Command): SentBody | null {
+function bodyOf({ file, parts, data, isJson, notes }: CurlOptions): SentBody | null {
   if (parts.length > 0) return { parts };
   if (file !== null) {
     if (data.length > 0) notes.push('a body consists of both a file and text; only the file was imported');

@@ -8,9 +8,9 @@ import { type CurlCommand, curlAt, readCurl } from './curl-command.ts';
 import { contentTypeOf } from './headers.ts';
 import type { ImportedScenario, Importer, ImportSource } from './importer.ts';
 import { journeyScenario } from './journey.ts';
-import type { Recording, SentRequest } from './recording.ts';
-import { type Kept, type ShellScript, shellCommands } from './shell-commands.ts';
-import { remarked } from './yaml-text.ts';
+import type { RequestRecording, SentRequest } from './recording.ts';
+import { type ShellCapture, type ShellScript, shellCommands } from './shell-commands.ts';
+import { withComment } from './yaml-text.ts';
 
 /** curl may follow a prompt, a variable assignment, a path or sudo. */
 const CURL = /(?:^|[\s;&|(/\\])curl(?:\.exe)?\s/;
@@ -29,7 +29,7 @@ function read({ name, text }: ImportSource): Result<ImportedScenario> {
   const script = scriptOf(text);
   if (!script.ok) return fail(...script.problems.map((problem) => ({ ...problem, file: name })));
   const commands: CurlCommand[] = [];
-  const keeps = new Map<SentRequest, Kept>();
+  const keeps = new Map<SentRequest, ShellCapture>();
   for (const words of script.value.commands) {
     const at = curlAt(words);
     // Other commands only process the responses: jq, echo, sleep.
@@ -37,7 +37,7 @@ function read({ name, text }: ImportSource): Result<ImportedScenario> {
     const read = readCurl(words.slice(at + 1));
     if (!read.ok) return fail(...read.problems.map((problem) => ({ ...problem, file: name })));
     commands.push(...read.value);
-    const kept = script.value.kept.get(words);
+    const kept = script.value.captures.get(words);
     const answering = read.value.at(-1)?.requests.at(-1);
     if (kept !== undefined && answering !== undefined) keeps.set(answering, kept);
   }
@@ -56,58 +56,61 @@ function read({ name, text }: ImportSource): Result<ImportedScenario> {
   if (requests.length === 0) return refuse('has no curl command with a URL', "use the form curl 'https://...'");
   const { unset } = script.value;
   if (unset.length > 0) notes.unshift(`$${unset.join(', $')} from your shell: pass -e ${unset[0]}=..., or set a value under variables`);
-  const blanks = JSON.stringify(requests.map(({ url, headers }) => [url, headers])).match(/\{\{[\w.-]+\}\}/g) ?? [];
-  if (blanks.length > 0)
-    notes.unshift(`${[...new Set(blanks)].join(', ')}: fill in the values, which are defined only in Postman or Insomnia`);
+  const placeholders = JSON.stringify(requests.map(({ url, headers }) => [url, headers])).match(/\{\{[\w.-]+\}\}/g) ?? [];
+  if (placeholders.length > 0)
+    notes.unshift(`${[...new Set(placeholders)].join(', ')}: fill in the values, which are defined only in Postman or Insomnia`);
   const shared = sharedByAll(commands);
   notes.push(...shared.notes);
   const host = /^https?:\/\/([^/:]+)/.exec(requests[0]?.url ?? '')?.[1] ?? 'curl';
   return journeyScenario({
     name: name === 'standard input' ? host : stemOf(name),
     from: name,
-    ...withTerms(requests, shared.options),
+    ...hoistSharedOptions(requests, shared.options),
     notes: [...new Set(notes)],
     variables: Object.fromEntries(unset.map((each) => [each, ''])),
   });
 }
 
 /** Behavior keys, with the curl options that set them. */
-const OF_CONNECTIONS = { http2: '--http2', insecureTls: '-k', tls: '--cert, --cacert', proxy: '--proxy' } as const;
+const CONNECTION_OPTIONS = { http2: '--http2', insecureTls: '-k', tls: '--cert, --cacert', proxy: '--proxy' } as const;
 
 /** All requests of a journey share the connection settings and the redirect policy. */
-function sharedByAll(commands: readonly CurlCommand[]): Pick<Recording, 'options' | 'notes'> {
+function sharedByAll(commands: readonly CurlCommand[]): Pick<RequestRecording, 'options' | 'notes'> {
   const options = Object.assign({}, ...commands.map((command) => command.options));
   const differ = (of: (command: CurlCommand) => unknown): boolean => new Set(commands.map((each) => JSON.stringify(of(each)))).size > 1;
   const mixed = [
-    ...Object.entries(OF_CONNECTIONS).flatMap(([key, written]) => (differ((command) => command.options[key]) ? [written] : [])),
+    ...Object.entries(CONNECTION_OPTIONS).flatMap(([key, written]) => (differ((command) => command.options[key]) ? [written] : [])),
     ...(differ(({ followsRedirects }) => followsRedirects) ? ['-L'] : []),
   ];
   // Without -L, curl does not follow redirects.
   if (!commands.some(({ followsRedirects }) => followsRedirects))
-    options.redirects = remarked(0, 'redirects are not followed, as in curl without -L');
+    options.redirects = withComment(0, 'redirects are not followed, as in curl without -L');
   return { options, notes: mixed.length === 0 ? [] : [`${mixed.join(', ')}: used in only some commands, but applied to all requests`] };
 }
 
-const EXPECTED = remarked('2xx', 'a redirect, for example to a login page, counts as a failure');
+const EXPECTED = withComment('2xx', 'a redirect, for example to a login page, counts as a failure');
 /** A form submission is usually answered with a redirect to the next page. */
 const isForm = ({ method, headers, body }: SentRequest): boolean =>
   method !== 'GET' && body !== null && ('parts' in body || /^application\/x-www-form/i.test(contentTypeOf({ headers })));
 
 /** Moves options that all requests share to the behavior. */
-function withTerms(requests: readonly SentRequest[], options: Recording['options']): Pick<Recording, 'requests' | 'options'> {
-  const isAlike = new Set(requests.map(({ terms }) => JSON.stringify(terms))).size === 1;
+function hoistSharedOptions(
+  requests: readonly SentRequest[],
+  options: RequestRecording['options'],
+): Pick<RequestRecording, 'requests' | 'options'> {
+  const isAlike = new Set(requests.map(({ requestOptions }) => JSON.stringify(requestOptions))).size === 1;
   const isFollowing = options.redirects === undefined;
   return {
     requests: requests.map((request) => ({
       ...request,
-      terms: { ...(isAlike ? {} : request.terms), ...(isFollowing || !isForm(request) ? {} : { expect: '2xx, 3xx' }) },
+      requestOptions: { ...(isAlike ? {} : request.requestOptions), ...(isFollowing || !isForm(request) ? {} : { expect: '2xx, 3xx' }) },
     })),
-    options: { ...options, ...(isAlike ? requests[0]?.terms : {}), ...(isFollowing ? {} : { expect: EXPECTED }) },
+    options: { ...options, ...(isAlike ? requests[0]?.requestOptions : {}), ...(isFollowing ? {} : { expect: EXPECTED }) },
   };
 }
 
 function scriptOf(text: string): Result<ShellScript> {
   if (!isForCmd(text)) return shellCommands(isByFirefox(text) ? text.replace(/\^([&|])/g, '$1') : text);
   const commands = cmdCommands(text).map((words) => words.map((word) => word.replaceAll('${', () => '$${')));
-  return ok({ commands, unset: [], kept: new Map() });
+  return ok({ commands, unset: [], captures: new Map() });
 }

@@ -1,10 +1,10 @@
 // Selects the requests of a recording that belong in a load test: those to the visited site, without static assets.
 // Each kind of omitted request produces a note, with the flag that includes it.
 
-import { type HarEntry, isOwnAccord, isSocket, isStatic, isStream } from './har-entry.ts';
+import { type HarEntry, isBrowserInternal, isSocket, isStaticAsset, isStream } from './har-entry.ts';
 import { mainSite, siteOf } from './sites.ts';
 
-export interface Choice {
+export interface HarSelection {
   readonly entries: readonly HarEntry[];
   /** Returns whether the URL belongs to the site under test. */
   readonly isOurs: (url: string) => boolean;
@@ -16,25 +16,25 @@ export interface Choice {
 const hostOf = (url: string): string => URL.parse(url)?.host ?? '';
 
 /** `keep` lists `static` or additional hosts. */
-export function chooseEntries(all: readonly HarEntry[], keep: readonly string[]): Choice {
+export function selectHarEntries(all: readonly HarEntry[], keep: readonly string[]): HarSelection {
   const byServer = new Set(all.filter(({ isByWorker }) => !isByWorker).map(({ url }) => url));
-  const asked = all.filter((entry) => !isOwnAccord(entry) && !(entry.isByWorker && byServer.has(entry.url)));
-  const site = mainSite(asked.filter((entry) => !isStatic(entry)).map(({ url, isPage }) => ({ host: hostOf(url), isPage })));
+  const requested = all.filter((entry) => !isBrowserInternal(entry) && !(entry.isByWorker && byServer.has(entry.url)));
+  const site = mainSite(requested.filter((entry) => !isStaticAsset(entry)).map(({ url, isPage }) => ({ host: hostOf(url), isPage })));
   const isOurs = (url: string): boolean => {
     const host = hostOf(url);
     return siteOf(host) === site || keep.includes(host) || keep.includes(siteOf(host));
   };
-  const ours = asked.filter(({ url }) => isOurs(url));
-  const foreign = asked.filter(({ url }) => !isOurs(url)).map(({ url }) => hostOf(url));
+  const ours = requested.filter(({ url }) => isOurs(url));
+  const foreign = requested.filter(({ url }) => !isOurs(url)).map(({ url }) => hostOf(url));
   const streams = ours.filter((entry) => isStream(entry) && !isSocket(entry)).map(({ url }) => url.replace(/\?.*/s, ''));
   const sockets = new Map(ours.filter(isSocket).map((entry) => [entry.url.replace(/\?.*/s, ''), entry]));
   const plain = ours.filter((entry) => !isStream(entry));
-  const wanted = keep.includes('static') ? plain : plain.filter((entry) => !isStatic(entry));
+  const wanted = keep.includes('static') ? plain : plain.filter((entry) => !isStaticAsset(entry));
   // Some tools save only the requests, without responses.
   const entries = wanted.some(({ status }) => status > 0) ? wanted.filter(({ status }) => status > 0) : wanted;
   const notes = [
-    foreign.length > 0 ? `requests to ${listOf(foreign)}; use --keep HOST for a host that is yours` : '',
-    streams.length > 0 ? `event streams: ${listOf(streams)}` : '',
+    foreign.length > 0 ? `requests to ${formatShortList(foreign)}; use --keep HOST for a host that is yours` : '',
+    streams.length > 0 ? `event streams: ${formatShortList(streams)}` : '',
     plain.length > wanted.length
       ? `${counted(plain.length - wanted.length, 'static file')} (images, styles, scripts); use --keep static to include them`
       : '',
@@ -52,7 +52,7 @@ const counted = (count: number, what: string): string => `${count} ${what}${coun
 
 const SHOWN_MAX = 3;
 
-export function listOf(all: readonly string[]): string {
+export function formatShortList(all: readonly string[]): string {
   const each = [...new Set(all)];
   return each.length <= SHOWN_MAX ? each.join(', ') : `${each.slice(0, SHOWN_MAX).join(', ')} and ${each.length - SHOWN_MAX} more`;
 }

@@ -4,21 +4,21 @@
 import type { HarEntry } from './har-entry.ts';
 
 /** Analytics and consent cookies, which no application needs. */
-const DULL = /^(_ga|_gid|_gat|_gcl|_fbp|_hj|_pk_|_uet|__utm|ajs_|amplitude|optanon|cookieconsent|intercom)/i;
+const TRACKING_COOKIES = /^(_ga|_gid|_gat|_gcl|_fbp|_hj|_pk_|_uet|__utm|ajs_|amplitude|optanon|cookieconsent|intercom)/i;
 
 /** Returns them as the value of a Cookie header, or '' if there were none. */
-export function cookiesFromBefore(entries: readonly HarEntry[]): string {
+export function preexistingCookies(entries: readonly HarEntry[]): string {
   const set = new Set<string>();
   const before = new Map<string, string>();
-  for (const { headers, answerHeaders } of entries) {
+  for (const { headers, responseHeaders } of entries) {
     for (const [name, value] of headers) {
       if (name.toLowerCase() !== 'cookie') continue;
       for (const cookie of value.split(/;\s*/)) {
         const own = cookie.split('=', 1)[0] ?? '';
-        if (own !== '' && !set.has(own) && !before.has(own) && !DULL.test(own)) before.set(own, cookie);
+        if (own !== '' && !set.has(own) && !before.has(own) && !TRACKING_COOKIES.test(own)) before.set(own, cookie);
       }
     }
-    for (const [name, value] of answerHeaders)
+    for (const [name, value] of responseHeaders)
       if (name.toLowerCase() === 'set-cookie') for (const line of value.split('\n')) set.add(line.split('=', 1)[0]?.trim() ?? '');
   }
   return [...before.values()].join('; ');

@@ -2,19 +2,19 @@
 // unknown values, and add their own (_resourceType). Any unexpected value is treated as absent.
 
 import { z } from 'zod';
-import { fieldOf } from './headers.ts';
-import type { Answer, Field, SentBody, SentPart } from './recording.ts';
+import { headerValueOf } from './headers.ts';
+import type { RecordedHeader, RecordedResponse, SentBody, SentPart } from './recording.ts';
 
 /** WebSocket messages sent later than this after opening are assumed to be user actions. */
 const OPENING_S = 1;
 /** Chromium writes epoch seconds, and Playwright milliseconds. */
 const EPOCH_S_MAX = 1e11;
-const SAID_MAX = 20;
+const OPENING_MESSAGES_MAX = 20;
 
 const text = z.string().catch('');
 const fields = z.array(z.object({ name: text, value: text })).catch([]);
 
-const entryShape = z.object({
+const entrySchema = z.object({
   startedDateTime: text,
   time: z.number().catch(0),
   _resourceType: text,
@@ -63,7 +63,7 @@ const STATIC_TYPES =
 const STATIC_PATHS = /\.(css|m?js|map|png|jpe?g|gif|svg|webp|avif|ico|woff2?|ttf|otf|eot|mp[34]|webm|ogg)$/i;
 
 /** Returns true for a static asset, which is the same for all users and is cached by browsers. */
-export const isStatic = ({ kind, contentType, url }: HarEntry): boolean =>
+export const isStaticAsset = ({ kind, contentType, url }: HarEntry): boolean =>
   STATIC_KINDS.has(kind) || STATIC_TYPES.test(contentType) || STATIC_PATHS.test(url.replace(/\?.*$/s, ''));
 
 export const isSocket = ({ kind, url, status }: HarEntry): boolean => kind === 'websocket' || status === 101 || /^wss?:/i.test(url);
@@ -72,7 +72,7 @@ export const isSocket = ({ kind, url, status }: HarEntry): boolean => kind === '
 export const isStream = (entry: HarEntry): boolean => isSocket(entry) || entry.contentType.startsWith('text/event-stream');
 
 /** Returns true for requests that the browser or a proxy makes automatically, and for local URLs such as data: and blob:. */
-export const isOwnAccord = ({ kind, method, url, headers }: HarEntry): boolean =>
+export const isBrowserInternal = ({ kind, method, url, headers }: HarEntry): boolean =>
   kind === 'preflight' ||
   method === 'CONNECT' ||
   (method === 'OPTIONS' && headers.some(([name]) => name.toLowerCase() === 'access-control-request-method')) ||
@@ -82,7 +82,7 @@ export interface HarEntry {
   readonly method: string;
   readonly url: string;
   readonly isHttp2: boolean;
-  readonly headers: readonly Field[];
+  readonly headers: readonly RecordedHeader[];
   readonly hasCookies: boolean;
   readonly body: SentBody | null;
   /** True if the request had a body, even if the recording lacks it. */
@@ -94,13 +94,13 @@ export interface HarEntry {
   readonly contentType: string;
   readonly isPage: boolean;
   readonly status: number;
-  readonly answerHeaders: readonly Field[];
+  readonly responseHeaders: readonly RecordedHeader[];
   /** The response body as recorded. responseOf decodes it. */
   readonly content: { readonly text: string; readonly encoding: string };
   /** The redirect target, as written in the response. */
   readonly location: string;
   /** For a WebSocket: the text messages sent right after it opened. */
-  readonly said: readonly string[];
+  readonly openingMessages: readonly string[];
   /** True if the response is that of the redirect's final target. */
   readonly isFollowed?: boolean;
   readonly startMs: number;
@@ -116,54 +116,56 @@ function jsonIn(written: string): unknown {
 }
 
 /** Returns null if the text is not a valid entry. */
-export function readEntry(written: string): HarEntry | null {
-  const parsed = entryShape.safeParse(jsonIn(written));
+export function parseHarEntry(written: string): HarEntry | null {
+  const parsed = entrySchema.safeParse(jsonIn(written));
   if (!parsed.success) return null;
   const { startedDateTime, time, _resourceType, _webSocketMessages: messages, request, response } = parsed.data;
-  const headers = request.headers.map(({ name, value }): Field => [name, value]);
-  const answerHeaders = (response?.headers ?? []).map(({ name, value }): Field => [name, value]);
+  const headers = request.headers.map(({ name, value }): RecordedHeader => [name, value]);
+  const responseHeaders = (response?.headers ?? []).map(({ name, value }): RecordedHeader => [name, value]);
   const startMs = Date.parse(startedDateTime);
   const openedAt = messages[0]?.time ?? 0;
   const opening = OPENING_S * (openedAt > EPOCH_S_MAX ? 1000 : 1);
   const content = response?.content;
   const kind = _resourceType.toLowerCase();
-  const contentType = (fieldOf(answerHeaders, 'content-type') || content?.mimeType || '').toLowerCase();
+  const contentType = (headerValueOf(responseHeaders, 'content-type') || content?.mimeType || '').toLowerCase();
   return {
     method: request.method.toUpperCase() || 'GET',
     url: request.url.replace(/#.*$/s, ''),
     isHttp2: /^(h2|h3|http\/[23])/i.test(request.httpVersion),
     headers,
-    hasCookies: request.cookies.length > 0 || [...headers, ...answerHeaders].some(([name]) => /^(set-)?cookie$/i.test(name)),
-    body: request.postData === null ? null : bodyOf(request.postData, fieldOf(headers, 'content-type')),
+    hasCookies: request.cookies.length > 0 || [...headers, ...responseHeaders].some(([name]) => /^(set-)?cookie$/i.test(name)),
+    body: request.postData === null ? null : bodyOf(request.postData, headerValueOf(headers, 'content-type')),
     hasBody:
-      request.bodySize > 0 || Number(fieldOf(headers, 'content-length')) > 0 || /^multipart\//i.test(fieldOf(headers, 'content-type')),
+      request.bodySize > 0 ||
+      Number(headerValueOf(headers, 'content-length')) > 0 ||
+      /^multipart\//i.test(headerValueOf(headers, 'content-type')),
     kind,
     contentType,
     isPage: kind === 'document' || (kind === '' && contentType.startsWith('text/html')),
     isByWorker: response?._fetchedViaServiceWorker === true,
     status: response?.status ?? 0,
-    answerHeaders,
+    responseHeaders,
     content: { text: content?.text ?? '', encoding: content?.encoding ?? '' },
-    location: fieldOf(answerHeaders, 'location') || (response?.redirectURL ?? ''),
-    said: messages
+    location: headerValueOf(responseHeaders, 'location') || (response?.redirectURL ?? ''),
+    openingMessages: messages
       .filter(({ type, opcode, time: at }) => type === 'send' && opcode === 1 && at - openedAt <= opening)
       .map(({ data }) => data)
-      .slice(0, SAID_MAX),
+      .slice(0, OPENING_MESSAGES_MAX),
     startMs,
     endMs: startMs + Math.max(0, time),
   };
 }
 
-export const answerOf = ({ status, answerHeaders, content }: HarEntry): Answer => ({
+export const responseOf = ({ status, responseHeaders, content }: HarEntry): RecordedResponse => ({
   status,
-  headers: answerHeaders,
+  headers: responseHeaders,
   text: plainText(content.text, content.encoding),
 });
 
 const plainText = (written: string, encoding: string): string =>
   encoding.toLowerCase() === 'base64' ? Buffer.from(written, 'base64').toString('utf8') : written;
 
-type PostData = NonNullable<z.output<typeof entryShape>['request']['postData']>;
+type PostData = NonNullable<z.output<typeof entrySchema>['request']['postData']>;
 
 function bodyOf({ mimeType, text, encoding, params }: PostData, contentType: string): SentBody | null {
   const type = contentType || mimeType;
@@ -186,12 +188,12 @@ function partsOf(body: string, boundary: string): SentPart[] {
     .slice(1, -1)
     .map((part) => {
       const [, head = '', text = ''] = /^\r?\n(.*?)\r?\n\r?\n(.*?)\r?\n$/s.exec(part) ?? [];
-      const said = (pattern: RegExp): string | undefined => pattern.exec(head)?.[1];
+      const matchIn = (pattern: RegExp): string | undefined => pattern.exec(head)?.[1];
       return {
-        name: said(/[; ]name="([^"]*)"/i) ?? '',
+        name: matchIn(/[; ]name="([^"]*)"/i) ?? '',
         text,
-        file: said(/filename="([^"]*)"/i),
-        type: said(/^content-type: *([^\r\n]+)/im),
+        file: matchIn(/filename="([^"]*)"/i),
+        type: matchIn(/^content-type: *([^\r\n]+)/im),
       };
     });
 }

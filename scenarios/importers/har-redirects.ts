@@ -7,7 +7,7 @@ import type { HarEntry } from './har-entry.ts';
 const isRedirect = ({ status, location }: HarEntry): boolean => status >= 300 && status < 400 && status !== 304 && location !== '';
 const targetOf = (entry: HarEntry): string => (URL.parse(entry.location, entry.url)?.href ?? '').replace(/#.*$/s, '');
 
-export interface Folded {
+export interface CollapsedRedirects {
   readonly entries: readonly HarEntry[];
   /** Whether the client follows redirects. */
   readonly follows: boolean;
@@ -15,33 +15,33 @@ export interface Folded {
   readonly ledTo: readonly string[];
 }
 
-export function foldRedirects(entries: readonly HarEntry[], isOurs: (url: string) => boolean): Folded {
-  const folded: HarEntry[] = [];
+export function collapseRedirects(entries: readonly HarEntry[], isOurs: (url: string) => boolean): CollapsedRedirects {
+  const collapsed: HarEntry[] = [];
   /** Maps each pending redirect target to the request that started its chain. */
   const open = new Map<string, number>();
-  const handed = new Set<string>();
+  const passedValues = new Set<string>();
   const ledTo = new Set<string>();
-  const apart = { entries, follows: false, ledTo: [] };
+  const uncollapsed = { entries, follows: false, ledTo: [] };
   for (const entry of entries) {
     const url = URL.parse(entry.url)?.href ?? entry.url;
     const from = open.get(url);
-    if (from === undefined) folded.push(entry);
+    if (from === undefined) collapsed.push(entry);
     else {
       open.delete(url);
-      const first = folded[from] as HarEntry;
-      const { status, answerHeaders, content } = entry;
-      folded[from] = { ...first, isFollowed: true, status, answerHeaders, content, endMs: Math.max(first.endMs, entry.endMs) };
+      const first = collapsed[from] as HarEntry;
+      const { status, responseHeaders, content } = entry;
+      collapsed[from] = { ...first, isFollowed: true, status, responseHeaders, content, endMs: Math.max(first.endMs, entry.endMs) };
     }
-    if (from === undefined && [...handed].some((value) => isSentBy(entry, value))) return apart;
+    if (from === undefined && [...passedValues].some((value) => isSentBy(entry, value))) return uncollapsed;
     if (!isRedirect(entry)) continue;
     const target = targetOf(entry);
-    if (!isOurs(target)) return apart;
-    open.set(target, from ?? folded.length - 1);
+    if (!isOurs(target)) return uncollapsed;
+    open.set(target, from ?? collapsed.length - 1);
     ledTo.add(URL.parse(target)?.origin ?? '');
     for (const value of new URLSearchParams(URL.parse(target)?.search).values())
-      if (value.length >= 8 && /\d/.test(value)) handed.add(value);
+      if (value.length >= 8 && /\d/.test(value)) passedValues.add(value);
   }
-  return { entries: folded, follows: true, ledTo: [...ledTo] };
+  return { entries: collapsed, follows: true, ledTo: [...ledTo] };
 }
 
 function isSentBy({ url, headers, body }: HarEntry, value: string): boolean {

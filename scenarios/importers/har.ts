@@ -4,10 +4,10 @@
 
 import { fail, ok, type Result } from '../../node/base/errors.ts';
 import { stemOf } from '../../node/base/plain-name.ts';
-import { chooseEntries, listOf } from './har-choice.ts';
-import { cookiesFromBefore } from './har-cookies.ts';
-import { answerOf, type HarEntry, isStatic, readEntry } from './har-entry.ts';
-import { foldRedirects } from './har-redirects.ts';
+import { formatShortList, selectHarEntries } from './har-choice.ts';
+import { preexistingCookies } from './har-cookies.ts';
+import { type HarEntry, isStaticAsset, parseHarEntry, responseOf } from './har-entry.ts';
+import { collapseRedirects } from './har-redirects.ts';
 import { thinkTimes } from './har-times.ts';
 import type { ImportedScenario, Importer, ImportOptions, ImportSource } from './importer.ts';
 import { journeyScenario } from './journey.ts';
@@ -18,51 +18,51 @@ export const har: Importer = {
   about: 'a HAR file',
   recognizes: ({ name, text }) => /^\ufeff?\s*\{\s*"log"\s*:/.test(text) || /\.har$/i.test(name),
   read(source, options) {
-    const visit = readVisit(source.text);
-    if (visit.ok) return scenarioOf(source, visit.value, options);
-    return fail(...visit.problems.map((problem) => ({ ...problem, file: source.name })));
+    const recording = parseHar(source.text);
+    if (recording.ok) return scenarioOf(source, recording.value, options);
+    return fail(...recording.problems.map((problem) => ({ ...problem, file: source.name })));
   },
 };
 
-interface Visit {
+interface HarRecording {
   /** Sorted by start time. */
   readonly entries: readonly HarEntry[];
   readonly notes: readonly string[];
 }
 
-function readVisit(text: string): Result<Visit> {
+function parseHar(text: string): Result<HarRecording> {
   const refuse = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_IMPORT', message, hint });
   const again = "save it again from the browser's network panel";
   const items = itemsAt(text.replace(/^\ufeff/, ''), ['log', 'entries']);
   if (items === null) return refuse('is not a HAR file: it has no log.entries', again);
   const entries: HarEntry[] = [];
-  let isCut = false;
+  let isTruncated = false;
   for (const item of items) {
     if (item.text === null) {
-      isCut = true;
+      isTruncated = true;
       break;
     }
-    const entry = readEntry(item.text);
+    const entry = parseHarEntry(item.text);
     if (entry === null) return refuse(`request number ${entries.length + 1} cannot be parsed`, again);
     // Drop the bodies of static assets, which make up most of a large file and are only counted.
-    entries.push(isStatic(entry) ? { ...entry, content: { text: '', encoding: '' } } : entry);
+    entries.push(isStaticAsset(entry) ? { ...entry, content: { text: '', encoding: '' } } : entry);
   }
-  if (entries.length === 0 && isCut) return refuse('is truncated within its first request', again);
+  if (entries.length === 0 && isTruncated) return refuse('is truncated within its first request', again);
   if (entries.length === 0) return refuse('contains no requests', 'open the network panel first, then load the page, then save');
-  const notes = isCut ? [`the file is truncated after ${entries.length} complete requests`] : [];
+  const notes = isTruncated ? [`the file is truncated after ${entries.length} complete requests`] : [];
   // Some tools write the entries in order of completion.
   return ok({ entries: entries.toSorted((one, other) => one.startMs - other.startMs), notes });
 }
 
-function scenarioOf({ name, text }: ImportSource, visit: Visit, { keep = [] }: ImportOptions): Result<ImportedScenario> {
-  const chosen = chooseEntries(visit.entries, keep);
+function scenarioOf({ name, text }: ImportSource, recording: HarRecording, { keep = [] }: ImportOptions): Result<ImportedScenario> {
+  const chosen = selectHarEntries(recording.entries, keep);
   if (chosen.entries.length === 0) {
     const hint = chosen.notes.length === 0 ? 'record a visit to your own service' : chosen.notes.join('; ');
     return fail({ code: 'QUILT_IMPORT', file: name, message: 'has no requests that a load test would make', hint });
   }
-  const { entries, follows, ledTo } = foldRedirects(chosen.entries, chosen.isOurs);
-  const thinks = thinkTimes(entries, visit.entries);
-  const cookie = cookiesFromBefore(chosen.entries);
+  const { entries, follows, ledTo } = collapseRedirects(chosen.entries, chosen.isOurs);
+  const thinks = thinkTimes(entries, recording.entries);
+  const cookie = preexistingCookies(chosen.entries);
   const requests = entries.map((entry, index): SentRequest => {
     const headers = entry.headers.filter(([field]) => field.toLowerCase() !== 'cookie');
     return {
@@ -70,20 +70,20 @@ function scenarioOf({ name, text }: ImportSource, visit: Visit, { keep = [] }: I
       url: entry.url,
       headers: cookie === '' ? headers : [...headers, ['cookie', cookie]],
       body: entry.body,
-      answer: answerOf(entry),
+      response: responseOf(entry),
       thinkMs: thinks[index] ?? 0,
       isFollowed: entry.isFollowed,
     };
   });
   const hasCookies = chosen.entries.some((entry) => entry.hasCookies);
   // By default, Chromium removes cookies and credentials from an export.
-  const isCleaned = !hasCookies && /"name"\s*:\s*"WebInspector"/.test(text.slice(0, 1000)) && !requests.some(hasLogin);
+  const isSanitized = !hasCookies && /"name"\s*:\s*"WebInspector"/.test(text.slice(0, 1000)) && !requests.some(hasLogin);
   const options = {
-    ...(hasCookies || isCleaned ? { cookies: true } : {}),
+    ...(hasCookies || isSanitized ? { cookies: true } : {}),
     ...(entries.some(({ isHttp2, url }) => isHttp2 && url.startsWith('https:')) ? { http2: true } : {}),
     ...(follows ? {} : { redirects: 0 }),
   };
-  const notes = [...visit.notes, ...missingIn(entries, { cookie, isCleaned }), ...chosen.notes];
+  const notes = [...recording.notes, ...missingIn(entries, { cookie, isCleaned: isSanitized }), ...chosen.notes];
   return journeyScenario({
     name: stemOf(name),
     from: name,
@@ -96,23 +96,25 @@ function scenarioOf({ name, text }: ImportSource, visit: Visit, { keep = [] }: I
 }
 
 /** Returns notes on data that the scenario needs but the recording lacks. */
-function missingIn(entries: readonly HarEntry[], { cookie, isCleaned }: { cookie: string; isCleaned: boolean }): string[] {
+function missingIn(entries: readonly HarEntry[], { cookie, isCleaned: isSanitized }: { cookie: string; isCleaned: boolean }): string[] {
   const parts = entries.flatMap(({ body }) => (body !== null && 'parts' in body ? body.parts : []));
   const uploads = new Map(parts.flatMap(({ name, file, text }) => (file !== undefined && isLost(text) ? [[file, name]] : [])));
   const [files, fields] = [[...uploads.keys()], [...uploads].map(([file, name]) => `${name}: { file: './${file}' }`)];
   const bodiless = entries.filter((entry) => entry.body === null && entry.hasBody);
   return [
     ...(cookie === '' ? [] : ['the recording starts logged in, and its cookies will expire: record again, starting with the login']),
-    ...(isCleaned
+    ...(isSanitized
       ? ['the recording has no Authorization headers: if your service needs them, export the HAR from Chromium with sensitive data']
       : []),
     ...(files.length === 0
       ? []
-      : [`the recording lacks the uploaded files: put ${listOf(files)} next to the scenario, and add ${listOf(fields)} under multipart`]),
+      : [
+          `the recording lacks the uploaded files: put ${formatShortList(files)} next to the scenario, and add ${formatShortList(fields)} under multipart`,
+        ]),
     ...(bodiless.length === 0
       ? []
       : [
-          `the recording lacks the body of ${listOf(bodiless.map(({ method, url }) => `${method} ${URL.parse(url)?.pathname}`))}: add it under multipart, form or json`,
+          `the recording lacks the body of ${formatShortList(bodiless.map(({ method, url }) => `${method} ${URL.parse(url)?.pathname}`))}: add it under multipart, form or json`,
         ]),
   ];
 }

@@ -4,27 +4,27 @@
 import { formatDuration } from '../../node/base/duration.ts';
 import { fail, ok, type Result } from '../../node/base/errors.ts';
 import { parseJson } from '../../node/base/json-path.ts';
-import { plainName } from '../../node/base/plain-name.ts';
+import { slugify } from '../../node/base/plain-name.ts';
 import { QUICK_MS, QUICK_USERS, quickStages } from '../quick.ts';
 import { SCENARIO_BYTES_MAX } from '../source-map.ts';
 import { bodyKeys } from './body.ts';
-import { CarriedValues } from './carried-values.ts';
-import { contentTypeOf, meaningfulHeaders, OF_ONE_REQUEST } from './headers.ts';
+import { ValueCorrelator } from './carried-values.ts';
+import { contentTypeOf, IDEMPOTENCY_HEADER, meaningfulHeaders } from './headers.ts';
 import type { ImportedScenario } from './importer.ts';
-import { operationOf } from './operations.ts';
-import type { Answer, Recording, SentRequest, SentSocket } from './recording.ts';
+import { rpcOperationOf } from './operations.ts';
+import type { RecordedResponse, RequestRecording, SentRequest, SentSocket } from './recording.ts';
 import { socketBehavior } from './sockets.ts';
-import { listOfSteps, type Step, takeCommonHeaders } from './steps.ts';
-import { requestName, splitAddress, targetNames, urlText } from './urls.ts';
-import { inOneLine, remarked, yamlText } from './yaml-text.ts';
+import { type ImportedStep, listOfSteps, takeCommonHeaders } from './steps.ts';
+import { requestName, splitRecordedUrl, targetNames, urlText } from './urls.ts';
+import { flowNode, withComment, yamlText } from './yaml-text.ts';
 
 /** Default think time for a journey that has no recorded pauses. */
 const THINK_MS = 1000;
 const STEP_MS = 200;
 /** Default expectation if the recording has statuses. Without it, a redirect to a login page would pass as a 200. */
-const EXPECTED = remarked('2xx', 'a redirect that was not in the recording counts as a failure');
+const EXPECTED = withComment('2xx', 'a redirect that was not in the recording counts as a failure');
 
-export function journeyScenario(recording: Recording): Result<ImportedScenario> {
+export function journeyScenario(recording: RequestRecording): Result<ImportedScenario> {
   const { requests } = recording;
   for (let count = requests.length; count > 0; ) {
     const text = journeyText({ ...recording, requests: requests.slice(0, count) });
@@ -51,22 +51,22 @@ function journeyText({
   variables,
   ledTo = [],
   sockets = [],
-}: Recording): Omit<ImportedScenario, 'needsSource'> {
-  const origins = requests.map(({ url }) => splitAddress(url).origin);
+}: RequestRecording): Omit<ImportedScenario, 'needsSource'> {
+  const origins = requests.map(({ url }) => splitRecordedUrl(url).origin);
   const targets = targetNames([...origins, ...ledTo]);
   const main = mostFrequent(origins);
   const baseUrl = `\${targets.${targets.get(main)}}`;
-  const written = (values: CarriedValues) => {
+  const written = (values: ValueCorrelator) => {
     const steps = requests.map((request, index) => {
       const step = stepOf(request, { values, targets, main });
-      if (request.answer !== null) values.learn(index, request.url, request.answer);
+      if (request.response !== null) values.learn(index, request.url, request.response);
       return step;
     });
     return { values, steps, behaviors: sockets.map((socket) => socketBehavior(socket, { values, requests, steps, targets, baseUrl })) };
   };
   // Two passes: the first collects all sent values, and the second correlates them with the responses.
-  const { sent } = written(new CarriedValues(variables)).values;
-  const { values, steps, behaviors } = written(new CarriedValues(variables, sent));
+  const { sent } = written(new ValueCorrelator(variables)).values;
+  const { values, steps, behaviors } = written(new ValueCorrelator(variables, sent));
   steps.forEach((step, index) => {
     const captures = requests[index]?.captures ?? values.capturesOf(index);
     if (captures !== undefined) step.captures = captures;
@@ -81,18 +81,18 @@ function journeyText({
   const behavior = {
     baseUrl,
     ...options,
-    ...(requests.some(({ answer }) => hasStatus(answer)) ? { expect: EXPECTED } : {}),
+    ...(requests.some(({ response }) => hasStatus(response)) ? { expect: EXPECTED } : {}),
     ...(headers === undefined ? {} : { headers }),
     ...(hasPauses ? {} : { think: formatDuration(THINK_MS) }),
     requests: listOfSteps(steps),
   };
-  const shape = [{ ramp: '100%', over: ramp }, { hold }].map(inOneLine);
+  const shape = [{ ramp: '100%', over: ramp }, { hold }].map(flowNode);
   const load = { endpoints: QUICK_USERS, shape };
   const groups = behaviors
     .filter((each) => each !== null)
     .map((each, index) => [`sockets${index === 0 ? '' : index + 1}`, { type: 'websocket', load, behavior: each }] as const);
   const tree = {
-    name: plainName(name).slice(0, 60) || 'journey',
+    name: slugify(name).slice(0, 60) || 'journey',
     ...(values.variables.size === 0 ? {} : { variables: Object.fromEntries(values.variables) }),
     targets: Object.fromEntries([...targets].map(([origin, target]) => [target, values.literal(origin)])),
     groups: { people: { type: 'http', load, behavior }, ...Object.fromEntries(groups) },
@@ -107,7 +107,7 @@ function journeyText({
     `Imported from ${from.replace(/^.*\//s, '')}: one user's journey, repeated by ${QUICK_USERS} concurrent virtual users.`,
     'For more users and a longer run: quilt-swarm run FILE --users 200 --for 10m',
   ];
-  const own = [...secretNotes(values, variables), ...onceNotes(requests), ...socketNotes(sockets, behaviors)];
+  const own = [...secretNotes(values, variables), ...idempotencyNotes(requests), ...socketNotes(sockets, behaviors)];
   return { text: yamlText(tree, opening), notes: [...own, ...notes] };
 }
 
@@ -116,24 +116,24 @@ function mostFrequent(texts: readonly string[]): string {
   return counted.reduce((most, each) => (each.count > most.count ? each : most), { text: '', count: 0 }).text;
 }
 
-interface Around {
-  readonly values: CarriedValues;
+interface StepContext {
+  readonly values: ValueCorrelator;
   readonly targets: ReadonlyMap<string, string>;
   readonly main: string;
 }
 
-function stepOf(request: SentRequest, { values, targets, main }: Around): Step {
-  const { method, url, body, answer, login, terms } = request;
+function stepOf(request: SentRequest, { values, targets, main }: StepContext): ImportedStep {
+  const { method, url, body, response, login, requestOptions } = request;
   const address = urlText(url, values, ({ origin }) => (origin === main ? '' : `\${targets.${targets.get(origin)}}`));
   const inBody = body === null ? {} : bodyKeys(body, contentTypeOf(request), values);
   const headers = meaningfulHeaders(request, Object.keys(inBody)[0]).map(([name, value]) => {
-    const { origin, rest } = splitAddress(value);
+    const { origin, rest } = splitRecordedUrl(value);
     const target = name === 'origin' || name === 'referer' ? targets.get(origin) : undefined;
     return [name, target === undefined ? values.writeHeader(name, value) : `\${targets.${target}}${values.literal(rest)}`] as const;
   });
-  const operation = operationOf(inBody.json);
+  const operation = rpcOperationOf(inBody.json);
   const name = requestName(method, address, url, operation?.name);
-  const expected = answer === null ? undefined : expectedOf(answer.status, request.isFollowed === true);
+  const expected = response === null ? undefined : expectedOf(response.status, request.isFollowed === true);
   // With an empty password, the user name is an API key.
   const user = login?.password === '' ? values.write(login.user, { in: 'form', name: 'api_key' }) : values.literal(login?.user ?? '');
   const password = login === undefined ? '' : values.write(login.password, { in: 'form', name: 'password' });
@@ -146,14 +146,14 @@ function stepOf(request: SentRequest, { values, targets, main }: Around): Step {
     ...(headers.length === 0 ? {} : { headers: Object.fromEntries(headers) }),
     ...inBody,
     ...(expected === undefined ? {} : { expect: expected }),
-    ...terms,
-    ...(operation === undefined || hasErrors(answer, operation.errors)
+    ...requestOptions,
+    ...(operation === undefined || hasErrors(response, operation.errors)
       ? {}
-      : { checks: [inOneLine({ name: 'no errors', json: `$.${operation.errors}`, exists: false })] }),
+      : { checks: [flowNode({ name: 'no errors', json: `$.${operation.errors}`, exists: false })] }),
   };
 }
 
-const hasStatus = (answer: Answer | null): boolean => answer !== null && answer.status > 0;
+const hasStatus = (response: RecordedResponse | null): boolean => response !== null && response.status > 0;
 
 /** Returns the expected statuses, which include the recorded one. Returns undefined for a plain success. */
 function expectedOf(status: number, isFollowed: boolean): string | undefined {
@@ -162,12 +162,12 @@ function expectedOf(status: number, isFollowed: boolean): string | undefined {
   return also.length === 0 ? undefined : ['2xx', ...also].join(', ');
 }
 
-function hasErrors(answer: Answer | null, member: string): boolean {
-  const json = answer === null ? undefined : parseJson(answer.text);
+function hasErrors(response: RecordedResponse | null, member: string): boolean {
+  const json = response === null ? undefined : parseJson(response.text);
   return typeof json === 'object' && json !== null && Object.hasOwn(json, member);
 }
 
-function socketNotes(sockets: readonly SentSocket[], behaviors: readonly (Step | null)[]): string[] {
+function socketNotes(sockets: readonly SentSocket[], behaviors: readonly (ImportedStep | null)[]): string[] {
   const left = sockets.filter((_, index) => behaviors[index] === null).map(({ url }) => url.replace(/\?.*/s, ''));
   return [
     ...(left.length < sockets.length
@@ -177,15 +177,15 @@ function socketNotes(sockets: readonly SentSocket[], behaviors: readonly (Step |
   ];
 }
 
-function onceNotes(requests: readonly SentRequest[]): string[] {
-  const name = requests.flatMap(({ headers }) => headers).find(([name]) => OF_ONE_REQUEST.test(name))?.[0];
+function idempotencyNotes(requests: readonly SentRequest[]): string[] {
+  const name = requests.flatMap(({ headers }) => headers).find(([name]) => IDEMPOTENCY_HEADER.test(name))?.[0];
   return name === undefined
     ? []
     : [`not imported: ${name}, because the server would process the request once and then only replay its response`];
 }
 
 /** `given` holds the variables that had no value in the recording. */
-function secretNotes({ variables }: CarriedValues, given: Recording['variables'] = {}): string[] {
+function secretNotes({ variables }: ValueCorrelator, given: RequestRecording['variables'] = {}): string[] {
   const names = [...variables.keys()].filter((name) => !Object.hasOwn(given, name));
   if (names.length === 0) return [];
   const are = names.length === 1 ? 'is a variable, with its value' : 'are variables, with their values';

@@ -2,7 +2,7 @@
 // they become a scenario (journey.ts). Texts are stored as they were sent and are not templates, unless `variables` is
 // set.
 
-export type Field = readonly [name: string, value: string];
+export type RecordedHeader = readonly [name: string, value: string];
 
 export interface SentPart {
   readonly name: string;
@@ -18,9 +18,9 @@ export type SentBody =
   /** Interpreted according to the content type. */
   { readonly text: string } | { readonly parts: readonly SentPart[] } | { readonly path: string };
 
-export interface Answer {
+export interface RecordedResponse {
   readonly status: number;
-  readonly headers: readonly Field[];
+  readonly headers: readonly RecordedHeader[];
   /** Empty if the recording has no body. */
   readonly text: string;
 }
@@ -29,9 +29,9 @@ export interface SentRequest {
   readonly method: string;
   /** An absolute http or https URL. */
   readonly url: string;
-  readonly headers: readonly Field[];
+  readonly headers: readonly RecordedHeader[];
   readonly body: SentBody | null;
-  readonly answer: Answer | null;
+  readonly response: RecordedResponse | null;
   /** True if the response is that of a redirect's final target. */
   readonly isFollowed?: boolean | undefined;
   /** Think time before the next request, or 0. */
@@ -39,19 +39,19 @@ export interface SentRequest {
   /** Captures that later requests already refer to, in scenario syntax. */
   readonly captures?: Readonly<Record<string, unknown>>;
   /** Scenario keys for this request only: timeout, retries, expect. */
-  readonly terms?: Readonly<Record<string, unknown>>;
+  readonly requestOptions?: Readonly<Record<string, unknown>>;
   readonly login?: { readonly kind: 'basic' | 'digest'; readonly user: string; readonly password: string } | undefined;
 }
 
 /** A recorded WebSocket connection. */
 export interface SentSocket {
   readonly url: string;
-  readonly headers: readonly Field[];
+  readonly headers: readonly RecordedHeader[];
   /** Text messages sent right after the connection opened. */
-  readonly said: readonly string[];
+  readonly openingMessages: readonly string[];
 }
 
-export interface Recording {
+export interface RequestRecording {
   /** Name of the scenario. Only letters, digits and dashes are kept. */
   readonly name: string;
   /** The source file, for the opening comment. */

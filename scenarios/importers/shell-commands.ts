@@ -4,29 +4,29 @@
 
 import { fail, ok, type Problem, type Result } from '../../node/base/errors.ts';
 import { curlAt } from './curl-command.ts';
-import { handedOn, hereDocument } from './shell-input.ts';
-import { keptBy, replaceSubstitutions, type Substitution } from './shell-substitutions.ts';
+import { hereDocument, pipedOutputOf } from './shell-input.ts';
+import { captureOfPipeline, replaceSubstitutions, type ShellSubstitution } from './shell-substitutions.ts';
 
 /** Placeholder for $NAME until the word is complete. A word cannot contain NUL bytes. `=1` refers to the second $(...) of the script. */
 const shellVariable = (name: string): string => `\0${name}\0`;
 const SHELL_VARIABLE = /\0(=?\w+)\0/g;
 const ASSIGNMENT = /^([A-Za-z_]\w*)=([\s\S]*)$/;
 
-export type Kept = readonly [name: string, where: ReturnType<typeof keptBy>];
+export type ShellCapture = readonly [name: string, where: ReturnType<typeof captureOfPipeline>];
 
 export interface ShellScript {
   readonly commands: readonly (readonly string[])[];
   /** Variables that the script uses but does not set. */
   readonly unset: readonly string[];
   /** For commands whose response is used later: the variable name, and where the value is in the response. */
-  readonly kept: ReadonlyMap<readonly string[], Kept>;
+  readonly captures: ReadonlyMap<readonly string[], ShellCapture>;
 }
 
 /** The shell's state at the start of a command. */
 interface ShellState {
   readonly set: Map<string, string>;
   readonly unset: Set<string>;
-  readonly kept: Map<readonly string[], Kept>;
+  readonly kept: Map<readonly string[], ShellCapture>;
 }
 
 const TOKEN = new RegExp(
@@ -48,12 +48,12 @@ export const shellCommands = (script: string): Result<ShellScript> =>
   commandsIn(script.replaceAll('\0', ''), { set: new Map(), unset: new Set(), kept: new Map() });
 
 function commandsIn(script: string, state: ShellState): Result<ShellScript> {
-  const { set, unset, kept } = state;
+  const { set, unset, kept: captures } = state;
   const commands: (readonly string[])[] = [];
-  const substitutions: Substitution[] = [];
+  const substitutions: ShellSubstitution[] = [];
   const text = replaceSubstitutions(script, (found) => shellVariable(`=${substitutions.push(found) - 1}`));
   /** A substituted curl command is placed where its response is first needed. */
-  const outputOf = ({ command, name }: Substitution): string => {
+  const outputOf = ({ command, name }: ShellSubstitution): string => {
     const inner = commandsIn(command, state);
     const at = inner.ok ? inner.value.commands.findIndex((words) => curlAt(words) !== null) : -1;
     const own = name || nameOfCommand(command);
@@ -63,8 +63,8 @@ function commandsIn(script: string, state: ShellState): Result<ShellScript> {
     }
     const all = inner.value.commands;
     commands.push(...all);
-    const unused = unusedName(own, kept);
-    kept.set(all[at] as readonly string[], [unused, keptBy(all.slice(at + 1))]);
+    const unused = unusedName(own, captures);
+    captures.set(all[at] as readonly string[], [unused, captureOfPipeline(all.slice(at + 1))]);
     return `\${captured.${unused}}`;
   };
   const filled = (written: string): string =>
@@ -83,7 +83,7 @@ function commandsIn(script: string, state: ShellState): Result<ShellScript> {
   let isQuoted = false;
   let next = 0;
   /** End of the current here-document, whose lines are not commands. */
-  let behindInput = 0;
+  let hereDocumentEnd = 0;
   /** The pending redirection operator. Its operand is not an argument of the command. */
   let redirection = '';
   /** The command's standard input, or null if it is unknown. */
@@ -95,7 +95,7 @@ function commandsIn(script: string, state: ShellState): Result<ShellScript> {
       const lines = redirection === '<<' ? hereDocument(text, next - 1, whole.replace(/^-/, '')) : null;
       if (lines !== null) {
         input = filled(isQuoted ? lines.text : doubleText(lines.text));
-        behindInput = lines.end;
+        hereDocumentEnd = lines.end;
       } else if (redirection.startsWith('<')) input = redirection === '<' ? `@${whole}` : whole;
       redirection = '';
       word = null;
@@ -110,7 +110,7 @@ function commandsIn(script: string, state: ShellState): Result<ShellScript> {
     endWord();
     const given = input;
     if (words.length > 0) commands.push(given === null ? words : words.map((each) => (each === '@-' ? given : each)));
-    input = end === '|' ? handedOn(words) : null;
+    input = end === '|' ? pipedOutputOf(words) : null;
     words = [];
   };
   // Set lastIndex on every iteration, because nested substitutions use the same pattern.
@@ -123,12 +123,12 @@ function commandsIn(script: string, state: ShellState): Result<ShellScript> {
     TOKEN.lastIndex = at;
     const match = TOKEN.exec(text);
     next = TOKEN.lastIndex;
-    if (match === null) return fail(endlessQuote(text.slice(0, at)));
+    if (match === null) return fail(unterminatedQuote(text.slice(0, at)));
     const { blank, end, single, ansi, double, escaped, braced, name, redirect, plain } = match.groups ?? {};
     if (blank !== undefined) endWord();
     else if (end !== undefined) {
       endCommand(end);
-      if (end.endsWith('\n')) next = Math.max(next, behindInput);
+      if (end.endsWith('\n')) next = Math.max(next, hereDocumentEnd);
     } else if (redirect !== undefined) {
       endWord();
       redirection = redirect;
@@ -142,10 +142,10 @@ function commandsIn(script: string, state: ShellState): Result<ShellScript> {
     }
   }
   endCommand();
-  return ok({ commands, unset: [...unset], kept });
+  return ok({ commands, unset: [...unset], captures });
 }
 
-const endlessQuote = (before: string): Problem => ({
+const unterminatedQuote = (before: string): Problem => ({
   code: 'QUILT_IMPORT',
   line: before.split('\n').length,
   column: 1,
@@ -153,7 +153,7 @@ const endlessQuote = (before: string): Problem => ({
   hint: 'copy the whole command',
 });
 
-function unusedName(name: string, kept: ShellScript['kept']): string {
+function unusedName(name: string, kept: ShellScript['captures']): string {
   const taken = new Set([...kept.values()].map(([each]) => each));
   let unused = name;
   for (let count = 2; taken.has(unused); count++) unused = `${name}${count}`;

@@ -20,7 +20,7 @@ export function hereDocument(script: string, at: number, word: string): HereDocu
 }
 
 /** Returns the output of echo, printf or cat, and null for any other program. */
-export function handedOn([program = '', ...words]: readonly string[]): string | null {
+export function pipedOutputOf([program = '', ...words]: readonly string[]): string | null {
   if (/^(echo|printf)$/.test(program)) return words.filter((word) => !/^-[neE]+$/.test(word)).join(' ');
   return program === 'cat' && words.length === 1 ? `@${words[0]}` : null;
 }

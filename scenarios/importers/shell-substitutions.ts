@@ -27,14 +27,14 @@ function endOf(text: string, from: number, depth = 0): number | null {
   return null;
 }
 
-export interface Substitution {
+export interface ShellSubstitution {
   readonly command: string;
   /** The variable that it is assigned to, or '' if it is used inside a command. */
   readonly name: string;
 }
 
 /** `placeholderOf` returns the text that replaces each substitution. */
-export function replaceSubstitutions(script: string, placeOf: (substitution: Substitution) => string): string {
+export function replaceSubstitutions(script: string, placeholderOf: (substitution: ShellSubstitution) => string): string {
   if (!/`|\$\(/.test(script)) return script;
   const parts: string[] = [];
   /** Start of the text that has not been copied yet. */
@@ -50,7 +50,7 @@ export function replaceSubstitutions(script: string, placeOf: (substitution: Sub
       const end = endOf(script, at);
       if (end === null) break;
       const [, name = ''] = /(?:^|[\s;])([A-Za-z_]\w*)="?$/.exec(script.slice(Math.max(0, at - 100), at)) ?? [];
-      parts.push(script.slice(from, at), placeOf({ command: script.slice(at + (character === '`' ? 1 : 2), end - 1), name }));
+      parts.push(script.slice(from, at), placeholderOf({ command: script.slice(at + (character === '`' ? 1 : 2), end - 1), name }));
       from = end;
       at = end - 1;
     }
@@ -67,11 +67,11 @@ function endOfLine(text: string, from: number): number {
 const KEYS = /\[\s*(?:(['"])([\w-]+)\1|(\d+))\s*\]|\.get\(\s*(['"])([\w-]+)\4/g;
 
 /** Returns the capture that corresponds to the pipeline after curl, or null if it cannot be determined. */
-export function keptBy(pipeline: readonly (readonly string[])[]): string | { readonly text: true } | null {
+export function captureOfPipeline(pipeline: readonly (readonly string[])[]): string | { readonly text: true } | null {
   const [[program = '', ...words] = [], ...others] = pipeline;
   if (program === '') return { text: true };
   // These programs change only the formatting.
-  if (/^(tr|cat|tee|head|tail|xargs|echo)$/.test(program)) return keptBy(others);
+  if (/^(tr|cat|tee|head|tail|xargs|echo)$/.test(program)) return captureOfPipeline(others);
   const path = /(^|\/)jq$/.test(program)
     ? words.find((word) => word.startsWith('.'))?.replaceAll('.[', '[')
     : [...words.join(' ').matchAll(KEYS)]

@@ -4,10 +4,10 @@
 // accepts files that are not well-formed.
 
 import { fail, ok, type Result } from '../../node/base/errors.ts';
-import { plainName, stemOf } from '../../node/base/plain-name.ts';
+import { slugify, stemOf } from '../../node/base/plain-name.ts';
 import { QUICK_MS, QUICK_USERS, quickStages } from '../quick.ts';
 import type { ImportedScenario, Importer, ImportSource } from './importer.ts';
-import { inOneLine, remarked, yamlText } from './yaml-text.ts';
+import { flowNode, withComment, yamlText } from './yaml-text.ts';
 
 /** Keywords that SIPp fills in automatically, or from flags that the endpoint type sets. */
 const OWN_KEYWORD =
@@ -42,26 +42,26 @@ function read(source: ImportSource): Result<ImportedScenario> {
   const asksForLogin = keywords.some(({ keyword, rest }) => keyword === 'authentication' && !rest.includes('username'));
   if (asksForLogin) notes.push('the scenario uses authentication: fill in user and password, as passed with -au and -ap');
   const hasOpenPause = [...text.matchAll(/<pause\b([^<>]*)>/g)].some(
-    ([, said = '']) => !/milliseconds|distribution|variable|min|max/.test(said),
+    ([, attributes = '']) => !/milliseconds|distribution|variable|min|max/.test(attributes),
   );
   const { ramp, hold } = quickStages(QUICK_MS);
   const tree = {
-    name: plainName(stemOf(name)).slice(0, 60) || 'calls',
+    name: slugify(stemOf(name)).slice(0, 60) || 'calls',
     variables: { server: '127.0.0.1:5060' },
     targets: { server: '${vars.server}' },
     groups: {
       callers: {
         type: 'sipp',
-        load: { endpoints: QUICK_USERS, shape: [{ ramp: '100%', over: ramp }, { hold }].map(inOneLine) },
+        load: { endpoints: QUICK_USERS, shape: [{ ramp: '100%', over: ramp }, { hold }].map(flowNode) },
         gracefulStop: '20s',
         behavior: {
           server: '${targets.server}',
           scenario: pathTo(name),
           ...(inject.length === 0 ? {} : { inject: inject.map(pathTo) }),
-          ...(text.includes('[service]') ? { user: remarked('service', '[service], -s') } : {}),
+          ...(text.includes('[service]') ? { user: withComment('service', '[service], -s') } : {}),
           ...(asksForLogin ? { auth: { user: 'user', password: 'password' } } : {}),
           ...(keys.size === 0 ? {} : { keys: Object.fromEntries([...keys].map((key) => [key, ''])) }),
-          ...(hasOpenPause ? { calls: { length: remarked('5s', 'length of pauses that have no duration, -d') } } : {}),
+          ...(hasOpenPause ? { calls: { length: withComment('5s', 'length of pauses that have no duration, -d') } } : {}),
         },
       },
     },
@@ -85,8 +85,8 @@ function injectedBy(keywords: readonly Keyword[], { name, beside = [] }: ImportS
   if (fields.length === 0) return [];
   const folder = name.slice(0, name.lastIndexOf('/') + 1);
   const named = new Set(fields.flatMap(({ rest }) => /file="?([^"\s\]]+)/.exec(rest)?.[1] ?? []).map((file) => folder + file));
-  const isThere = (file: string): boolean => beside.some((each) => each.name === file);
-  const missing = [...named].filter((file) => !isThere(file));
+  const exists = (file: string): boolean => beside.some((each) => each.name === file);
+  const missing = [...named].filter((file) => !exists(file));
   if (named.size > 0 && missing.length === 0) return [...named];
   const count = 1 + Math.max(...fields.map(({ keyword }) => Number(keyword.slice('field'.length))));
   const tables = beside.filter(({ text }) => {

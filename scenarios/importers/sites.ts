@@ -3,15 +3,15 @@
 
 const LOOPBACK = /^(localhost|.*\.localhost|127\.[\d.]+|\[::1\])$/i;
 /** Public suffixes such as co.uk and com.au, under which a registered domain has three labels. */
-const SHARED_ENDING = /^(com?|org|net|gov|edu|ac|gob|gouv|or|ne|go)\.[a-z]{2}$/i;
+const PUBLIC_SUFFIX = /^(com?|org|net|gov|edu|ac|gob|gouv|or|ne|go)\.[a-z]{2}$/i;
 
 /** Returns the same value for all hosts of a site: a.example.com and b.example.com, or every port of this machine. */
 export function siteOf(host: string): string {
   const name = host.replace(/:\d+$/, '').toLowerCase();
   if (LOOPBACK.test(name)) return 'localhost';
   if (name.startsWith('[') || /^[\d.]+$/.test(name)) return name;
-  const words = name.split('.');
-  return words.slice(SHARED_ENDING.test(words.slice(-2).join('.')) ? -3 : -2).join('.');
+  const labels = name.split('.');
+  return labels.slice(PUBLIC_SUFFIX.test(labels.slice(-2).join('.')) ? -3 : -2).join('.');
 }
 
 /** Returns the site with the most requests, considering only sites that served a page if there are any. */

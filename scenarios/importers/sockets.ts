@@ -3,22 +3,22 @@
 // is authorized by a cookie or depends on a redirect would need the whole journey first, and is not imported.
 
 import { bodyKeys } from './body.ts';
-import type { CarriedValues } from './carried-values.ts';
+import type { ValueCorrelator } from './carried-values.ts';
 import { meaningfulHeaders } from './headers.ts';
 import type { SentRequest, SentSocket } from './recording.ts';
-import type { Step } from './steps.ts';
-import { splitAddress, urlText } from './urls.ts';
+import type { ImportedStep } from './steps.ts';
+import { splitRecordedUrl, urlText } from './urls.ts';
 
 /** Headers that the setup requests and the handshake do not need. */
-const DULL = /^(accept-(encoding|language)|sec-websocket-.*|cookie)$/;
+const IGNORED_HEADERS = /^(accept-(encoding|language)|sec-websocket-.*|cookie)$/;
 /** The endpoint type's limit on `before` requests. */
-const CALLS_MAX = 10;
+const BEFORE_REQUESTS_MAX = 10;
 
-export interface Journey {
-  readonly values: CarriedValues;
+export interface ImportedJourney {
+  readonly values: ValueCorrelator;
   readonly requests: readonly SentRequest[];
   /** The scenario steps of the requests, with all their keys. */
-  readonly steps: readonly Step[];
+  readonly steps: readonly ImportedStep[];
   /** Target names by origin. */
   readonly targets: ReadonlyMap<string, string>;
   /** Prefix for relative URLs. */
@@ -26,25 +26,25 @@ export interface Journey {
 }
 
 /** Returns the behavior of a group that holds this connection, or null if it cannot be set up with a few requests. */
-export function socketBehavior(socket: SentSocket, journey: Journey): Step | null {
+export function socketBehavior(socket: SentSocket, journey: ImportedJourney): ImportedStep | null {
   const { values, targets } = journey;
   const protocols = (headerOf(socket, 'sec-websocket-protocol') ?? '').split(/\s*,\s*/).filter((name) => name !== '');
   const protocol = /[?&]EIO=\d/.test(socket.url) ? 'socket.io' : protocols.includes('graphql-transport-ws') ? 'graphql-ws' : undefined;
   const headers = meaningfulHeaders({ ...socket, method: 'POST' }, undefined)
-    .filter(([name]) => !DULL.test(name))
+    .filter(([name]) => !IGNORED_HEADERS.test(name))
     .map(([name, value]) => {
-      const target = targets.get(splitAddress(value).origin);
+      const target = targets.get(splitRecordedUrl(value).origin);
       return [name, name === 'origin' && target !== undefined ? `\${targets.${target}}` : values.writeHeader(name, value)];
     });
-  const hello = socket.said.flatMap((text) => helloOf(text, protocol, values));
-  const behavior: Step = {
+  const hello = socket.openingMessages.flatMap((text) => helloOf(text, protocol, values));
+  const behavior: ImportedStep = {
     url: addressOf(socket.url, protocol, values),
     ...(protocol === undefined ? {} : { protocol }),
     ...(protocols.length === 0 || protocol !== undefined ? {} : { subprotocols: protocols }),
     ...(headers.length === 0 ? {} : { headers: Object.fromEntries(headers) }),
     ...(hello.length === 0 ? {} : { onOpen: hello }),
   };
-  const before = callsFor(behavior, journey);
+  const before = setupRequestsFor(behavior, journey);
   const isByCookie = before?.length === 0 && headerOf(socket, 'cookie') !== undefined;
   if (before === null || isByCookie) return null;
   return before.length === 0 ? behavior : { before, ...behavior };
@@ -53,7 +53,7 @@ export function socketBehavior(socket: SentSocket, journey: Journey): Step | nul
 const headerOf = ({ headers }: SentSocket, wanted: string): string | undefined =>
   headers.find(([name]) => name.toLowerCase() === wanted)?.[1];
 
-function addressOf(url: string, protocol: string | undefined, values: CarriedValues): string {
+function addressOf(url: string, protocol: string | undefined, values: ValueCorrelator): string {
   const link = values.write(url, { in: 'path', name: '' });
   if (link.startsWith('${captured.')) return link;
   // Remove Socket.IO's own query parameters: the client adds them again, and a session ID cannot be reused.
@@ -62,7 +62,7 @@ function addressOf(url: string, protocol: string | undefined, values: CarriedVal
   return urlText(plain.replace(/^ws/i, 'http'), values, ({ origin }) => values.literal(origin.replace(/^http/, 'ws')));
 }
 
-function helloOf(text: string, protocol: string | undefined, values: CarriedValues): Readonly<Record<string, unknown>>[] {
+function helloOf(text: string, protocol: string | undefined, values: ValueCorrelator): Readonly<Record<string, unknown>>[] {
   // Of the Socket.IO packets, only the connect packet with credentials (40) and events (42) belong to the application.
   if (protocol === 'socket.io' && !/^4[02][{["]/.test(text)) return [];
   const isEvent = protocol === 'socket.io' && text.startsWith('42');
@@ -78,7 +78,7 @@ const namesIn = (value: unknown): string[] =>
  * Returns the requests that capture the referenced values, including their own dependencies. Returns null if there are
  * too many or they cannot run on their own.
  */
-function callsFor(behavior: Step, { values, requests, steps, baseUrl }: Journey): Step[] | null {
+function setupRequestsFor(behavior: ImportedStep, { values, requests, steps, baseUrl }: ImportedJourney): ImportedStep[] | null {
   const owners = new Map(requests.flatMap((_, index) => Object.keys(values.capturesOf(index) ?? {}).map((name) => [name, index] as const)));
   const needed = new Map<number, Set<string>>();
   const open = namesIn(behavior);
@@ -92,12 +92,12 @@ function callsFor(behavior: Step, { values, requests, steps, baseUrl }: Journey)
     open.push(...namesIn(steps[owner]));
   }
   const order = [...needed.keys()].sort((one, other) => one - other);
-  if (order.length > CALLS_MAX || order.some((index) => requests[index]?.isFollowed === true)) return null;
+  if (order.length > BEFORE_REQUESTS_MAX || order.some((index) => requests[index]?.isFollowed === true)) return null;
   return order.map((index) => {
-    const { name, method = 'GET', url, headers = {}, ...step } = steps[index] as Step;
+    const { name, method = 'GET', url, headers = {}, ...step } = steps[index] as ImportedStep;
     const own = Object.entries(values.capturesOf(index) ?? {}).filter(([name]) => needed.get(index)?.has(name));
     const whole = String(url).startsWith('/') ? baseUrl + String(url) : url;
-    const fields = Object.entries(headers as object).filter(([field]) => !DULL.test(field));
+    const fields = Object.entries(headers as object).filter(([field]) => !IGNORED_HEADERS.test(field));
     return {
       ...(name === undefined ? {} : { name }),
       method,

@@ -2,14 +2,14 @@
 // requests become one with `repeat`, and a list that exceeds the schema's limit is split.
 
 /** A request of the generated scenario. */
-export type Step = Record<string, unknown>;
+export type ImportedStep = Record<string, unknown>;
 
 /** Maximum requests per list. A longer journey is split into nested lists. */
 const STEPS_MAX = 200;
 
 /** Removes the headers that all steps share and returns them, or undefined if there are none. */
-export function takeCommonHeaders(steps: readonly Step[]): Readonly<Record<string, string>> | undefined {
-  const headersOf = (step: Step): Record<string, string> => (step.headers ?? {}) as Record<string, string>;
+export function takeCommonHeaders(steps: readonly ImportedStep[]): Readonly<Record<string, string>> | undefined {
+  const headersOf = (step: ImportedStep): Record<string, string> => (step.headers ?? {}) as Record<string, string>;
   const [first, ...others] = steps;
   if (first === undefined || others.length === 0) return undefined;
   const common = Object.entries(headersOf(first)).filter(([name, value]) => others.every((step) => headersOf(step)[name] === value));
@@ -22,8 +22,8 @@ export function takeCommonHeaders(steps: readonly Step[]): Readonly<Record<strin
 }
 
 /** Merges identical consecutive requests, as produced by polling. */
-function withRepeats(steps: readonly Step[]): Step[] {
-  const counted: { readonly step: Step; readonly text: string; count: number }[] = [];
+function withRepeats(steps: readonly ImportedStep[]): ImportedStep[] {
+  const counted: { readonly step: ImportedStep; readonly text: string; count: number }[] = [];
   for (const step of steps) {
     // JSON cannot serialize a bigint, so it is compared as a string.
     const text = JSON.stringify(step, (_, value) => (typeof value === 'bigint' ? String(value) : value));
@@ -34,7 +34,7 @@ function withRepeats(steps: readonly Step[]): Step[] {
   return counted.map(({ step, count }) => (count === 1 ? step : { ...step, repeat: count }));
 }
 
-export function listOfSteps(steps: readonly Step[]): readonly Step[] {
+export function listOfSteps(steps: readonly ImportedStep[]): readonly ImportedStep[] {
   const all = withRepeats(steps);
   if (all.length <= STEPS_MAX) return all;
   return Array.from({ length: Math.ceil(all.length / STEPS_MAX) }, (_, index) => ({

@@ -1,16 +1,16 @@
 // Converts the URLs of a recording to scenario syntax: hosts become targets, paths become relative, and values from
 // earlier responses become references. URLs are split by hand, because the URL parser would normalize some of them.
 
-import type { CarriedValues, Place } from './carried-values.ts';
+import type { ValueCorrelator, ValueLocation } from './carried-values.ts';
 
-export interface Address {
+export interface RecordedUrl {
   /** https://host:port, or ''. */
   readonly origin: string;
   /** Path and query, as they were sent. */
   readonly rest: string;
 }
 
-export function splitAddress(url: string): Address {
+export function splitRecordedUrl(url: string): RecordedUrl {
   const [, origin = '', rest = ''] = /^(https?:\/\/[^/?#\\]+)([^#]*)/i.exec(url) ?? [];
   return { origin: origin.replace(/^[^:]+:\/\/(?:[^@]*@)?/, (start) => start.slice(0, start.indexOf('//') + 2).toLowerCase()), rest };
 }
@@ -54,23 +54,23 @@ function decoded(text: string): string {
 }
 
 /** `prefixOf` returns the text that precedes the path. */
-export function urlText(url: string, values: CarriedValues, placeOf: (address: Address) => string): string {
-  const address = splitAddress(url);
+export function urlText(url: string, values: ValueCorrelator, prefixOf: (address: RecordedUrl) => string): string {
+  const address = splitRecordedUrl(url);
   const rest = address.rest.startsWith('/') ? address.rest : `/${address.rest}`;
   for (const link of [url, rest]) {
     const written = values.write(link, { in: 'path', name: '' });
     if (written.startsWith('${captured.')) return written;
   }
   /** A part keeps its original encoding unless it becomes a reference. */
-  const part = (raw: string, place: Place): string => {
-    const plain = place.in === 'query' ? decoded(raw.replaceAll('+', ' ')) : decoded(raw);
-    const written = values.write(plain, place, place.in === 'path' && encodeURIComponent(plain) !== plain ? ' | url' : '');
+  const part = (raw: string, location: ValueLocation): string => {
+    const plain = location.in === 'query' ? decoded(raw.replaceAll('+', ' ')) : decoded(raw);
+    const written = values.write(plain, location, location.in === 'path' && encodeURIComponent(plain) !== plain ? ' | url' : '');
     return written === values.literal(plain) ? values.literal(raw) : written;
   };
   const [path = '', ...queries] = rest.split('?');
-  const words = path.split('/');
-  const writtenPath = words.map((word, index) => part(word, { in: 'path', name: words[index - 1] ?? '' })).join('/');
-  if (queries.length === 0) return placeOf(address) + writtenPath;
+  const segments = path.split('/');
+  const writtenPath = segments.map((word, index) => part(word, { in: 'path', name: segments[index - 1] ?? '' })).join('/');
+  if (queries.length === 0) return prefixOf(address) + writtenPath;
   const fields = queries.join('?').split('&');
   const query = fields.map((field) => {
     const equals = field.indexOf('=');
@@ -78,7 +78,7 @@ export function urlText(url: string, values: CarriedValues, placeOf: (address: A
     const name = field.slice(0, equals);
     return `${values.literal(name)}=${part(field.slice(equals + 1), { in: 'query', name: decoded(name) })}`;
   });
-  return `${placeOf(address)}${writtenPath}?${query.join('&')}`;
+  return `${prefixOf(address)}${writtenPath}?${query.join('&')}`;
 }
 
 const NAME_LENGTH_MAX = 80;
@@ -93,7 +93,7 @@ const PLAIN_LENGTH_MAX = 50;
 export function requestName(method: string, url: string, sent: string, operation: string | undefined): string | undefined {
   const isPlain = !/[?$]/.test(url) && url.length <= PLAIN_LENGTH_MAX;
   if (isPlain && operation === undefined) return undefined;
-  const path = (url.startsWith('${captured.') ? splitAddress(sent).rest : url)
+  const path = (url.startsWith('${captured.') ? splitRecordedUrl(sent).rest : url)
     .replace(/\?.*$/s, '')
     .replace(/^\$\{targets\.[\w-]+\}/, '')
     .replace(/\$\{(?:captured|vars)\.([\w-]+)[^}]*\}/g, '{$1}');

@@ -2,7 +2,7 @@
 // a reader, editor or terminal could misinterpret are escaped: control codes, bidirectional marks and unusual spaces.
 
 import { Document, type Node, Scalar, visit } from 'yaml';
-import { clean } from '../../node/base/clean-text.ts';
+import { sanitizeLine } from '../../node/base/clean-text.ts';
 
 /** Control characters, spaces that the scenario reader normalizes, other line terminators, and bidirectional marks. */
 const ODD = /[\u007f-\u00a0\u00ad\u2000-\u200f\u2028-\u202f\u205f-\u206f\u3000\ufeff\ufff9-\uffff]/g;
@@ -11,15 +11,15 @@ const OTHER_QUOTE = /^[\u201c\u201e\u2018\u201a\u00ab]/;
 /** Whitespace that a block scalar would lose or hide. */
 const HARD_TO_SEE = /[\t\r ]\n|[\n\t ]$|^[\n\t ]/;
 
-const byNumber = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+const unicodeEscape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
 /** A map or list in flow style, on one line. */
-export const inOneLine = (value: object): Node => new Document().createNode(value, { flow: true });
+export const flowNode = (value: object): Node => new Document().createNode(value, { flow: true });
 
 /** A value with a trailing comment. */
-export function remarked(value: string | number, remark: string): Node {
+export function withComment(value: string | number, comment: string): Node {
   const node = new Scalar(value);
-  node.comment = ` ${remark}`;
+  node.comment = ` ${comment}`;
   return node;
 }
 
@@ -27,7 +27,7 @@ export function remarked(value: string | number, remark: string): Node {
 export function yamlText(tree: object, opening: readonly string[]): string {
   // Otherwise a repeated object would become an anchor and an alias.
   const document = new Document(tree, { aliasDuplicateObjects: false });
-  document.commentBefore = opening.map((line) => ` ${clean(line)}`).join('\n');
+  document.commentBefore = opening.map((line) => ` ${sanitizeLine(line)}`).join('\n');
   visit(document, {
     Scalar(_, node) {
       if (typeof node.value !== 'string') return;
@@ -35,5 +35,5 @@ export function yamlText(tree: object, opening: readonly string[]): string {
       else if (OTHER_QUOTE.test(node.value)) node.type = 'QUOTE_SINGLE';
     },
   });
-  return document.toString({ lineWidth: 0, singleQuote: true, doubleQuotedAsJSON: true }).replace(ODD, byNumber);
+  return document.toString({ lineWidth: 0, singleQuote: true, doubleQuotedAsJSON: true }).replace(ODD, unicodeEscape);
 }

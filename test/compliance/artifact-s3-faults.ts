@@ -8,12 +8,12 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { S3StoreInit } from '../../node/adapters/s3-store.ts';
-import { type Pacer, PIECE_BYTES } from '../../node/artifacts/pacer.ts';
+import { PACED_CHUNK_BYTES, type Pacer } from '../../node/artifacts/pacer.ts';
 import type { ArtifactStore, StoreProblem } from '../../node/artifacts/store.ts';
 import { PROXY_PAGE } from '../support/clouds/ec2.ts';
 import { type FaultProxy, type SeenRequest, startFaultProxy } from '../support/fault-proxy.ts';
-import { PART_BYTES, type S3Lab } from '../support/store-labs.ts';
-import { causesOf, given, hashOf, never } from './artifact-store.ts';
+import { PART_BYTES, type S3Harness } from '../support/store-labs.ts';
+import { causesOf, hashOf, neverAborted, unwrapResult } from './artifact-store.ts';
 
 const isPart = ({ method, url }: SeenRequest): boolean => method === 'PUT' && url.includes('partNumber=');
 const partNumber = ({ url }: SeenRequest): number => Number(/partNumber=(\d+)/.exec(url)?.[1]);
@@ -21,15 +21,15 @@ const isPartList = ({ method, url }: SeenRequest): boolean => method === 'GET' &
 const isComplete = ({ method, url }: SeenRequest): boolean => method === 'POST' && url.includes('uploadId=');
 const errorBody = (code: string): string => `<?xml version="1.0"?><Error><Code>${code}</Code><Message>as the test wants</Message></Error>`;
 
-export function expectAdvice(problems: readonly StoreProblem[], cause: StoreProblem['cause'], hint: RegExp): void {
+export function expectProblemWithHint(problems: readonly StoreProblem[], cause: StoreProblem['cause'], hint: RegExp): void {
   expect(problems.map((problem) => problem.cause)).toEqual([cause]);
   expect(problems[0]?.code).toMatch(/^QUILT_STORE_/);
   expect(problems[0]?.hint).toMatch(hint);
 }
 
-export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void {
+export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): void {
   describe(title, { timeout: 60_000 }, () => {
-    let lab: S3Lab;
+    let lab: S3Harness;
     let proxy: FaultProxy;
     let count = 0;
     beforeAll(async () => {
@@ -43,7 +43,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
 
     /** Opens a store through the proxy. Parts are sent sequentially, so that a test knows which ones were sent. */
     const open = (changes: Partial<S3StoreInit> = {}): ArtifactStore =>
-      lab.openWith({ AWS_ENDPOINT_URL_S3: proxy.url }, { partsAtOnce: 1, ...changes });
+      lab.openWith({ AWS_ENDPOINT_URL_S3: proxy.url }, { concurrentParts: 1, ...changes });
     const fileOf = (bytes: Uint8Array): string => {
       count += 1;
       const path = join(lab.folder, `faulty-${count}`);
@@ -52,17 +52,21 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
     };
     const expectThere = async (store: ArtifactStore, key: string, bytes: Buffer): Promise<void> => {
       const path = join(lab.folder, 'back');
-      expect(given(await store.getFile(key, path, never)).sha256).toBe(hashOf(bytes));
+      expect(unwrapResult(await store.getFile(key, path, neverAborted)).sha256).toBe(hashOf(bytes));
       expect(readFileSync(path).equals(bytes)).toBe(true);
     };
 
     it('reports a missing bucket', async () => {
-      expectAdvice(await lab.openWith({}, { bucket: 'no-such-bucket' }).check(never), 'bucket-missing', /create the bucket no-such-bucket/);
+      expectProblemWithHint(
+        await lab.openWith({}, { bucket: 'no-such-bucket' }).check(neverAborted),
+        'bucket-missing',
+        /create the bucket no-such-bucket/,
+      );
     });
 
     it('reports an endpoint with no listener, and one that is not S3', async () => {
-      expectAdvice(
-        await lab.openWith({ AWS_ENDPOINT_URL_S3: 'http://127.0.0.1:9' }).check(never),
+      expectProblemWithHint(
+        await lab.openWith({ AWS_ENDPOINT_URL_S3: 'http://127.0.0.1:9' }).check(neverAborted),
         'unreachable',
         /AWS_ENDPOINT_URL_S3=http:/,
       );
@@ -78,22 +82,22 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
         });
         await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
         const address = server.address() as { port: number };
-        const problems = await lab.openWith({ AWS_ENDPOINT_URL_S3: `http://127.0.0.1:${address.port}` }).check(never);
+        const problems = await lab.openWith({ AWS_ENDPOINT_URL_S3: `http://127.0.0.1:${address.port}` }).check(neverAborted);
         server.closeAllConnections();
         server.close();
-        expectAdvice(problems, 'wrong-endpoint', /endpoint|AWS_ENDPOINT_URL_S3/);
+        expectProblemWithHint(problems, 'wrong-endpoint', /endpoint|AWS_ENDPOINT_URL_S3/);
       }
     });
 
     it('reports denied access with the required permissions', async () => {
       proxy.choose = ({ method }) => (method === 'PUT' ? { kind: 'answer', status: 403, body: errorBody('AccessDenied') } : null);
-      expectAdvice(await open().check(never), 'denied', /s3:PutObject/);
+      expectProblemWithHint(await open().check(neverAborted), 'denied', /s3:PutObject/);
     });
 
     it('reports a store that does not respond in time', async () => {
       proxy.choose = ({ method }) => (method === 'PUT' ? { kind: 'silence' } : null);
-      expectAdvice(await open({ checkMsMax: 700 }).check(never), 'slow', /network/);
-      const put = await open({ idleMsMax: 300 }).putFile('silent', fileOf(Buffer.from('x')), { signal: never });
+      expectProblemWithHint(await open({ checkMsMax: 700 }).check(neverAborted), 'slow', /network/);
+      const put = await open({ idleMsMax: 300 }).putFile('silent', fileOf(Buffer.from('x')), { signal: neverAborted });
       expect(causesOf(put)).toEqual(['slow']);
     });
 
@@ -105,8 +109,8 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       ['RequestTimeTooSkewed', 403, 'clock-skew'],
     ] as const)('reports %s', async (code, status, cause) => {
       proxy.choose = ({ method }) => (method === 'PUT' ? { kind: 'answer', status, body: errorBody(code) } : null);
-      expect(causesOf(await open().putFile('told', fileOf(Buffer.from('x')), { signal: never }))).toEqual([cause]);
-      expect(given(await lab.open().head('told', never))).toBeNull();
+      expect(causesOf(await open().putFile('told', fileOf(Buffer.from('x')), { signal: neverAborted }))).toEqual([cause]);
+      expect(unwrapResult(await lab.open().head('told', neverAborted))).toBeNull();
     });
 
     it.each([
@@ -114,17 +118,17 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       [502, PROXY_PAGE],
     ])('retries after status %i, up to the attempt limit', async (status, body) => {
       proxy.choose = ({ method, count: tries }) => (method === 'PUT' && tries < 3 ? { kind: 'answer', status, body } : null);
-      given(await open({ attemptsMax: 3 }).putFile('again', fileOf(Buffer.from('x')), { signal: never }));
+      unwrapResult(await open({ attemptsMax: 3 }).putFile('again', fileOf(Buffer.from('x')), { signal: neverAborted }));
       expect(proxy.seen.filter(({ method }) => method === 'PUT')).toHaveLength(3);
     });
 
     it('does not confirm a body that was modified in transit', async () => {
       proxy.choose = ({ method }) => (method === 'PUT' ? { kind: 'alter' } : null);
       const path = fileOf(randomBytes(100_000));
-      expect(causesOf(await open().putFile('altered', path, { signal: never }))).toEqual(['corrupt']);
+      expect(causesOf(await open().putFile('altered', path, { signal: neverAborted }))).toEqual(['corrupt']);
       const long = fileOf(randomBytes(PART_BYTES * 2));
-      expect(causesOf(await open().putFile('altered-long', long, { signal: never }))).toEqual(['corrupt']);
-      expect(given(await lab.open().head('altered-long', never))).toBeNull();
+      expect(causesOf(await open().putFile('altered-long', long, { signal: neverAborted }))).toEqual(['corrupt']);
+      expect(unwrapResult(await lab.open().head('altered-long', neverAborted))).toBeNull();
     });
 
     it('resumes after an interrupted part, keeping the parts that the store has', async () => {
@@ -132,11 +136,11 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       const path = fileOf(bytes);
       proxy.choose = (seen) => (isPart(seen) && partNumber(seen) === 3 ? { kind: 'cut', afterBytes: 1_000_000 } : null);
       const notes: string[] = [];
-      expect(causesOf(await open().putFile('cut', path, { signal: never }))).toEqual(['unreachable']);
+      expect(causesOf(await open().putFile('cut', path, { signal: neverAborted }))).toEqual(['unreachable']);
       expect(existsSync(`${path}.upload`)).toBe(true);
       proxy.choose = () => null;
       proxy.seen.length = 0;
-      const put = given(await open().putFile('cut', path, { signal: never, onNote: (note) => notes.push(note) }));
+      const put = unwrapResult(await open().putFile('cut', path, { signal: neverAborted, onNote: (note) => notes.push(note) }));
       expect(put.resumedBytes).toBe(lab.canListParts ? PART_BYTES * 2 : 0);
       expect(proxy.seen.filter(isPart).map(partNumber)).toEqual(lab.canListParts ? [3, 4] : [1, 2, 3, 4]);
       expect(notes).toHaveLength(1);
@@ -149,9 +153,11 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       const bytes = randomBytes(PART_BYTES * 2 + 1000);
       const path = fileOf(bytes);
       proxy.choose = (seen) => (isPart(seen) && partNumber(seen) === 2 ? { kind: 'lose-answer' } : null);
-      expect(causesOf(await open().putFile('lost-answer', path, { signal: never }))).toEqual(['unreachable']);
+      expect(causesOf(await open().putFile('lost-answer', path, { signal: neverAborted }))).toEqual(['unreachable']);
       proxy.choose = () => null;
-      expect(given(await open().putFile('lost-answer', path, { signal: never })).resumedBytes).toBe(lab.canListParts ? PART_BYTES * 2 : 0);
+      expect(unwrapResult(await open().putFile('lost-answer', path, { signal: neverAborted })).resumedBytes).toBe(
+        lab.canListParts ? PART_BYTES * 2 : 0,
+      );
       await expectThere(lab.open(), 'lost-answer', bytes);
     });
 
@@ -159,10 +165,10 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       const bytes = randomBytes(PART_BYTES + 1000);
       const path = fileOf(bytes);
       proxy.choose = (seen) => (isComplete(seen) ? { kind: 'lose-answer' } : null);
-      expect(causesOf(await open().putFile('lost-end', path, { signal: never }))).toEqual(['unreachable']);
+      expect(causesOf(await open().putFile('lost-end', path, { signal: neverAborted }))).toEqual(['unreachable']);
       proxy.choose = () => null;
       proxy.seen.length = 0;
-      expect(given(await open().putFile('lost-end', path, { signal: never })).resumedBytes).toBe(bytes.length);
+      expect(unwrapResult(await open().putFile('lost-end', path, { signal: neverAborted })).resumedBytes).toBe(bytes.length);
       expect(proxy.seen.map(({ method }) => method)).toEqual(['HEAD']);
       await expectThere(lab.open(), 'lost-end', bytes);
     });
@@ -171,11 +177,11 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       const bytes = randomBytes(PART_BYTES * 2 + 1000);
       const path = fileOf(bytes);
       proxy.choose = (seen) => (isPart(seen) && partNumber(seen) === 2 ? { kind: 'cut', afterBytes: 10 } : null);
-      given(await open().putFile('unrelated', fileOf(Buffer.from('x')), { signal: never }));
-      expect(causesOf(await open().putFile('unlisted', path, { signal: never }))).toEqual(['unreachable']);
+      unwrapResult(await open().putFile('unrelated', fileOf(Buffer.from('x')), { signal: neverAborted }));
+      expect(causesOf(await open().putFile('unlisted', path, { signal: neverAborted }))).toEqual(['unreachable']);
       proxy.choose = (seen) => (isPartList(seen) ? { kind: 'answer', status: 501, body: errorBody('NotImplemented') } : null);
       const notes: string[] = [];
-      const put = given(await open().putFile('unlisted', path, { signal: never, onNote: (note) => notes.push(note) }));
+      const put = unwrapResult(await open().putFile('unlisted', path, { signal: neverAborted, onNote: (note) => notes.push(note) }));
       expect(put.resumedBytes).toBe(0);
       expect(notes.join()).toMatch(/restarting the upload of \S+: the store did not list the uploaded parts/);
       await expectThere(lab.open(), 'unlisted', bytes);
@@ -185,12 +191,12 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       for (const spoil of ['file', 'state']) {
         const path = fileOf(randomBytes(PART_BYTES * 2 + 1000));
         proxy.choose = (seen) => (isPart(seen) && partNumber(seen) === 2 ? { kind: 'cut', afterBytes: 10 } : null);
-        expect(causesOf(await open().putFile('changed', path, { signal: never }))).toEqual(['unreachable']);
+        expect(causesOf(await open().putFile('changed', path, { signal: neverAborted }))).toEqual(['unreachable']);
         const bytes = spoil === 'file' ? randomBytes(PART_BYTES * 2) : readFileSync(path);
         if (spoil === 'file') writeFileSync(path, bytes);
         else writeFileSync(`${path}.upload`, readFileSync(`${path}.upload`, 'utf8').slice(0, -20));
         proxy.choose = () => null;
-        expect(given(await open().putFile('changed', path, { signal: never })).resumedBytes).toBe(0);
+        expect(unwrapResult(await open().putFile('changed', path, { signal: neverAborted })).resumedBytes).toBe(0);
         await expectThere(lab.open(), 'changed', bytes);
       }
     });
@@ -204,8 +210,8 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
           return Promise.resolve();
         },
       };
-      given(await open({ pacer }).putFile('paced', fileOf(bytes), { signal: never }));
-      expect(Math.max(...taken)).toBeLessThanOrEqual(PIECE_BYTES);
+      unwrapResult(await open({ pacer }).putFile('paced', fileOf(bytes), { signal: neverAborted }));
+      expect(Math.max(...taken)).toBeLessThanOrEqual(PACED_CHUNK_BYTES);
       // The part list that completes an upload is also a paced body.
       const sum = taken.reduce((total, each) => total + each, 0);
       expect(sum).toBeGreaterThanOrEqual(bytes.length);
@@ -215,7 +221,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
 
     it('leaves no file after a truncated response', async () => {
       const bytes = randomBytes(3_000_000);
-      given(await lab.open().putFile('cut-get', fileOf(bytes), { signal: never }));
+      unwrapResult(await lab.open().putFile('cut-get', fileOf(bytes), { signal: neverAborted }));
       const path = join(lab.folder, 'cut-back');
       const server = createServer((request, response) => {
         request.resume();
@@ -224,7 +230,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       });
       await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
       const { port } = server.address() as { port: number };
-      const got = await lab.openWith({ AWS_ENDPOINT_URL_S3: `http://127.0.0.1:${port}` }).getFile('cut-get', path, never);
+      const got = await lab.openWith({ AWS_ENDPOINT_URL_S3: `http://127.0.0.1:${port}` }).getFile('cut-get', path, neverAborted);
       server.close();
       expect(causesOf(got)).toEqual(['unreachable']);
       expect(existsSync(path)).toBe(false);

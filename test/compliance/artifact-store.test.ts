@@ -6,58 +6,58 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 
 import { createDirStore } from '../../node/adapters/dir-store.ts';
-import { letOthersGoFirst } from '../support/courtesy.ts';
-import { closeSwift, openDirLab, openFauxqsLab, openSwiftLab } from '../support/store-labs.ts';
+import { lowerTestPriority } from '../support/courtesy.ts';
+import { closeSwift, openDirHarness, openFauxqsHarness, openSwiftHarness } from '../support/store-labs.ts';
 import { needSwift } from '../support/swift-kit.ts';
-import { expectAdvice, s3FaultSuite } from './artifact-s3-faults.ts';
-import { artifactStoreCompliance, causesOf, given, never } from './artifact-store.ts';
+import { expectProblemWithHint, s3FaultSuite } from './artifact-s3-faults.ts';
+import { artifactStoreCompliance, causesOf, neverAborted, unwrapResult } from './artifact-store.ts';
 
-artifactStoreCompliance('artifact store dir', openDirLab);
-artifactStoreCompliance('artifact store s3 (fauxqs)', openFauxqsLab);
-s3FaultSuite('S3 faults (fauxqs)', openFauxqsLab);
+artifactStoreCompliance('artifact store dir', openDirHarness);
+artifactStoreCompliance('artifact store s3 (fauxqs)', openFauxqsHarness);
+s3FaultSuite('S3 faults (fauxqs)', openFauxqsHarness);
 
 const swift = needSwift();
-letOthersGoFirst();
+lowerTestPriority();
 describe.skipIf(swift.isMissing)(swift.title('real Swift'), () => {
   afterAll(closeSwift);
-  artifactStoreCompliance('artifact store s3 (Swift)', openSwiftLab);
-  s3FaultSuite('S3 faults (Swift)', openSwiftLab);
+  artifactStoreCompliance('artifact store s3 (Swift)', openSwiftHarness);
+  s3FaultSuite('S3 faults (Swift)', openSwiftHarness);
 
   it('distinguishes a wrong secret from denied access', { timeout: 120_000 }, async () => {
-    const lab = await openSwiftLab();
-    const problems = await lab.openWith({ AWS_SECRET_ACCESS_KEY: 'not it' }).check(never);
+    const lab = await openSwiftHarness();
+    const problems = await lab.openWith({ AWS_SECRET_ACCESS_KEY: 'not it' }).check(neverAborted);
     await lab.close();
-    expectAdvice(problems, 'credentials', /AWS_SECRET_ACCESS_KEY/);
+    expectProblemWithHint(problems, 'credentials', /AWS_SECRET_ACCESS_KEY/);
   });
 });
 
 describe('the folder store', () => {
   it('detects an object that was modified on disk', async () => {
-    const lab = await openDirLab();
+    const lab = await openDirHarness();
     const store = lab.open();
     const path = join(lab.folder, 'file');
     writeFileSync(path, 'what was written');
-    given(await store.putFile('a/b', path, { signal: never }));
+    unwrapResult(await store.putFile('a/b', path, { signal: neverAborted }));
     const objectPath = join(lab.folder, 'store', 'a', 'b');
     writeFileSync(objectPath, readFileSync(objectPath, 'utf8').replace('written', 'w r o n g'.slice(0, 7)));
-    expect(causesOf(await store.getFile('a/b', `${path}.back`, never))).toEqual(['corrupt']);
+    expect(causesOf(await store.getFile('a/b', `${path}.back`, neverAborted))).toEqual(['corrupt']);
     await lab.close();
   });
 
   it('reports a path that cannot be a folder', async () => {
-    const lab = await openDirLab();
+    const lab = await openDirHarness();
     writeFileSync(join(lab.folder, 'file'), '');
-    const problems = await createDirStore({ path: join(lab.folder, 'file', 'below') }).check(never);
+    const problems = await createDirStore({ path: join(lab.folder, 'file', 'below') }).check(neverAborted);
     expect(problems.map(({ cause }) => cause)).toEqual(['bucket-missing']);
     expect(problems[0]?.hint).toContain('folder');
     await lab.close();
   });
 
   it.skipIf(process.getuid?.() === 0)('reports a folder that is not writable', async () => {
-    const lab = await openDirLab();
+    const lab = await openDirHarness();
     mkdirSync(join(lab.folder, 'closed'));
     chmodSync(join(lab.folder, 'closed'), 0o500);
-    const problems = await createDirStore({ path: join(lab.folder, 'closed', 'store') }).check(never);
+    const problems = await createDirStore({ path: join(lab.folder, 'closed', 'store') }).check(neverAborted);
     expect(problems.map(({ cause }) => cause)).toEqual(['denied']);
     await lab.close();
   });

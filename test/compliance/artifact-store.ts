@@ -7,12 +7,12 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ArtifactPage, ArtifactStore } from '../../node/artifacts/store.ts';
-import type { StoreLab } from '../support/store-labs.ts';
+import type { StoreHarness } from '../support/store-labs.ts';
 
-export const never = new AbortController().signal;
+export const neverAborted = new AbortController().signal;
 
 /** Returns the value of a result, or fails the test with its problems. */
-export function given<T>(
+export function unwrapResult<T>(
   result: { readonly ok: true; readonly value: T } | { readonly ok: false; readonly problems: readonly unknown[] },
 ): T {
   if (!result.ok) throw new Error(JSON.stringify(result.problems));
@@ -24,9 +24,9 @@ export const causesOf = (result: { readonly ok: boolean; readonly problems?: rea
 
 export const hashOf = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
-export function artifactStoreCompliance(title: string, openLab: () => Promise<StoreLab>): void {
+export function artifactStoreCompliance(title: string, openLab: () => Promise<StoreHarness>): void {
   describe(title, { timeout: 60_000 }, () => {
-    let lab: StoreLab;
+    let lab: StoreHarness;
     let store: ArtifactStore;
     let count = 0;
     beforeAll(async () => {
@@ -43,8 +43,8 @@ export function artifactStoreCompliance(title: string, openLab: () => Promise<St
     };
 
     it('passes its self-check', async () => {
-      expect(await store.check(never)).toEqual([]);
-      expect(given(await store.list('', '', never)).items).toEqual([]);
+      expect(await store.check(neverAborted)).toEqual([]);
+      expect(unwrapResult(await store.list('', '', neverAborted)).items).toEqual([]);
     });
 
     it.each([
@@ -59,42 +59,45 @@ export function artifactStoreCompliance(title: string, openLab: () => Promise<St
       const path = fileOf(bytes);
       const key = `sizes/of-${sizeBytes}.bin`;
       const expected = { key, sizeBytes, sha256: hashOf(bytes) };
-      expect(given(await store.putFile(key, path, { signal: never }))).toEqual({ ...expected, resumedBytes: 0 });
-      expect(given(await store.head(key, never))).toEqual(expected);
-      expect(given(await store.getFile(key, `${path}.back`, never))).toEqual(expected);
+      expect(unwrapResult(await store.putFile(key, path, { signal: neverAborted }))).toEqual({ ...expected, resumedBytes: 0 });
+      expect(unwrapResult(await store.head(key, neverAborted))).toEqual(expected);
+      expect(unwrapResult(await store.getFile(key, `${path}.back`, neverAborted))).toEqual(expected);
       expect(readFileSync(`${path}.back`).equals(bytes)).toBe(true);
       expect(existsSync(path)).toBe(true);
       expect(existsSync(`${path}.upload`)).toBe(false);
     });
 
     it('replaces an object', async () => {
-      given(await store.putFile('twice', fileOf(Buffer.from('first')), { signal: never }));
-      given(await store.putFile('twice', fileOf(Buffer.from('the second')), { signal: never }));
+      unwrapResult(await store.putFile('twice', fileOf(Buffer.from('first')), { signal: neverAborted }));
+      unwrapResult(await store.putFile('twice', fileOf(Buffer.from('the second')), { signal: neverAborted }));
       const path = join(lab.folder, 'twice-back');
-      given(await store.getFile('twice', path, never));
+      unwrapResult(await store.getFile('twice', path, neverAborted));
       expect(readFileSync(path, 'utf8')).toBe('the second');
     });
 
     it('lists by prefix, sorted and paged, without its own metadata', async () => {
       const path = fileOf(Buffer.from('x'));
       const names = ['list/b', 'list/a/2', 'list/a/1', 'list/a=2B+c@d', 'listed'];
-      for (const key of names) given(await store.putFile(key, path, { signal: never }));
-      const page = given(await store.list('list/', '', never));
+      for (const key of names) unwrapResult(await store.putFile(key, path, { signal: neverAborted }));
+      const page = unwrapResult(await store.list('list/', '', neverAborted));
       expect(page).toEqual({
         items: ['list/a/1', 'list/a/2', 'list/a=2B+c@d', 'list/b'].map((key) => ({ key, sizeBytes: 1 })),
         next: null,
       });
-      expect(given(await store.list('list/', 'list/a/2', never)).items.map(({ key }) => key)).toEqual(['list/a=2B+c@d', 'list/b']);
-      expect(given(await store.list('no-such', '', never))).toEqual({ items: [], next: null });
+      expect(unwrapResult(await store.list('list/', 'list/a/2', neverAborted)).items.map(({ key }) => key)).toEqual([
+        'list/a=2B+c@d',
+        'list/b',
+      ]);
+      expect(unwrapResult(await store.list('no-such', '', neverAborted))).toEqual({ items: [], next: null });
     });
 
     it('continues after a full page', async () => {
       const path = fileOf(Buffer.from('x'));
       const keys = Array.from({ length: 7 }, (_, index) => `pages/${index}`);
-      for (const key of keys) given(await store.putFile(key, path, { signal: never }));
+      for (const key of keys) unwrapResult(await store.putFile(key, path, { signal: neverAborted }));
       const found: string[] = [];
       for (let after: string | null = ''; after !== null; ) {
-        const page: ArtifactPage = given(await store.list('pages/', after, never, 3));
+        const page: ArtifactPage = unwrapResult(await store.list('pages/', after, neverAborted, 3));
         expect(page.items.length).toBeLessThanOrEqual(3);
         found.push(...page.items.map(({ key }) => key));
         after = page.next;
@@ -103,16 +106,16 @@ export function artifactStoreCompliance(title: string, openLab: () => Promise<St
     });
 
     it('deletes existing and missing objects', async () => {
-      given(await store.putFile('gone', fileOf(Buffer.from('x')), { signal: never }));
-      expect(given(await store.delete('gone', never))).toBeNull();
-      expect(given(await store.head('gone', never))).toBeNull();
-      expect(given(await store.delete('gone', never))).toBeNull();
+      unwrapResult(await store.putFile('gone', fileOf(Buffer.from('x')), { signal: neverAborted }));
+      expect(unwrapResult(await store.delete('gone', neverAborted))).toBeNull();
+      expect(unwrapResult(await store.head('gone', neverAborted))).toBeNull();
+      expect(unwrapResult(await store.delete('gone', neverAborted))).toBeNull();
     });
 
     it('reports a missing object and leaves no file', async () => {
       const path = join(lab.folder, 'not-there');
-      expect(given(await store.head('missing/object', never))).toBeNull();
-      expect(causesOf(await store.getFile('missing/object', path, never))).toEqual(['not-found']);
+      expect(unwrapResult(await store.head('missing/object', neverAborted))).toBeNull();
+      expect(causesOf(await store.getFile('missing/object', path, neverAborted))).toEqual(['not-found']);
       expect(readdirSync(lab.folder).filter((name) => name.includes('not-there'))).toEqual([]);
     });
 
@@ -120,24 +123,24 @@ export function artifactStoreCompliance(title: string, openLab: () => Promise<St
       'rejects the key %j',
       async (key) => {
         const path = fileOf(Buffer.from('x'));
-        expect(causesOf(await store.putFile(key, path, { signal: never }))).toEqual(['invalid']);
-        expect(causesOf(await store.getFile(key, path, never))).toEqual(['invalid']);
-        expect(causesOf(await store.head(key, never))).toEqual(['invalid']);
-        expect(causesOf(await store.delete(key, never))).toEqual(['invalid']);
+        expect(causesOf(await store.putFile(key, path, { signal: neverAborted }))).toEqual(['invalid']);
+        expect(causesOf(await store.getFile(key, path, neverAborted))).toEqual(['invalid']);
+        expect(causesOf(await store.head(key, neverAborted))).toEqual(['invalid']);
+        expect(causesOf(await store.delete(key, neverAborted))).toEqual(['invalid']);
       },
     );
 
     it('reports a missing source file', async () => {
-      const result = await store.putFile('from/nothing', join(lab.folder, 'no-such-file'), { signal: never });
+      const result = await store.putFile('from/nothing', join(lab.folder, 'no-such-file'), { signal: neverAborted });
       expect(causesOf(result)).toEqual(['local-file']);
-      expect(given(await store.head('from/nothing', never))).toBeNull();
+      expect(unwrapResult(await store.head('from/nothing', neverAborted))).toBeNull();
     });
 
     it('rejects a file that does not match its declared hash', async () => {
       const bytes = Buffer.from('these bytes');
-      const put = await store.putFile('claimed', fileOf(bytes), { signal: never, sha256: hashOf(Buffer.from('other bytes')) });
+      const put = await store.putFile('claimed', fileOf(bytes), { signal: neverAborted, sha256: hashOf(Buffer.from('other bytes')) });
       // The hash is stored with the object, so either the put or the get detects the mismatch.
-      const got = put.ok ? await store.getFile('claimed', join(lab.folder, 'claimed-back'), never) : put;
+      const got = put.ok ? await store.getFile('claimed', join(lab.folder, 'claimed-back'), neverAborted) : put;
       expect(causesOf(got)).toEqual(['corrupt']);
       expect(existsSync(join(lab.folder, 'claimed-back'))).toBe(false);
     });
@@ -150,8 +153,8 @@ export function artifactStoreCompliance(title: string, openLab: () => Promise<St
       const putting = store.putFile('aborted', path, { signal: controller.signal });
       controller.abort();
       expect(causesOf(await putting)).toEqual(['aborted']);
-      expect(given(await store.head('aborted', never))).toBeNull();
-      expect(given(await store.putFile('aborted', path, { signal: never })).sizeBytes).toBe(12_000_000);
+      expect(unwrapResult(await store.head('aborted', neverAborted))).toBeNull();
+      expect(unwrapResult(await store.putFile('aborted', path, { signal: neverAborted })).sizeBytes).toBe(12_000_000);
     });
   });
 }

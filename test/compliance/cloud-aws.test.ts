@@ -5,26 +5,26 @@
 
 import { describe } from 'vitest';
 import { cloudType } from '../../bootstrap/clouds/aws/index.ts';
-import { hasLibrary, openEc2Lab } from '../support/clouds/ec2-lab.ts';
+import { hasAwsSdk, openEc2Harness } from '../support/clouds/ec2-lab.ts';
 import { until } from '../support/until.ts';
-import { type CloudLab, cloudCompliance } from './cloud.ts';
+import { type CloudHarness, cloudCompliance } from './cloud.ts';
 import { cloudFaultCompliance } from './cloud-faults.ts';
 
 describe('through the small client', () => {
-  cloudCompliance(cloudType, () => openEc2Lab('small'));
-  cloudFaultCompliance(cloudType, () => openEc2Lab('small'));
+  cloudCompliance(cloudType, () => openEc2Harness('small'));
+  cloudFaultCompliance(cloudType, () => openEc2Harness('small'));
 });
 
-const libraryTitle = hasLibrary ? 'through the AWS SDK' : 'SKIPPED, nothing tested: @aws-sdk/client-ec2 is not installed';
-describe.skipIf(!hasLibrary)(libraryTitle, () => {
-  cloudCompliance(cloudType, () => openEc2Lab('library'));
-  cloudFaultCompliance(cloudType, () => openEc2Lab('library'));
+const libraryTitle = hasAwsSdk ? 'through the AWS SDK' : 'SKIPPED, nothing tested: @aws-sdk/client-ec2 is not installed';
+describe.skipIf(!hasAwsSdk)(libraryTitle, () => {
+  cloudCompliance(cloudType, () => openEc2Harness('library'));
+  cloudFaultCompliance(cloudType, () => openEc2Harness('library'));
 });
 
 const region = process.env.QUILT_TEST_AWS_REGION;
-describe.skipIf(!hasLibrary || region === undefined)('against the endpoint of the environment (QUILT_TEST_AWS_REGION)', () => {
+describe.skipIf(!hasAwsSdk || region === undefined)('against the endpoint of the environment (QUILT_TEST_AWS_REGION)', () => {
   const BOUND_MS = 110_000;
-  cloudCompliance(cloudType, async (): Promise<CloudLab> => {
+  cloudCompliance(cloudType, async (): Promise<CloudHarness> => {
     const opened = await cloudType.create({
       environment: (name) => process.env[name],
       wallNowMs: () => 0,

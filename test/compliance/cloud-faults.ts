@@ -4,15 +4,15 @@
 // terminates as the fleet does, and no instance, security group or address may remain.
 
 import { describe, expect, it } from 'vitest';
-import type { Cloud, CloudType, LaunchOrder } from '../../bootstrap/cloud.ts';
-import type { CloudLab } from './cloud.ts';
+import type { Cloud, CloudLaunchRequest, CloudType } from '../../bootstrap/cloud.ts';
+import type { CloudHarness } from './cloud.ts';
 
-export interface FaultyCloudLab extends CloudLab {
+export interface FaultyCloudHarness extends CloudHarness {
   /** Opens a new launcher on the same account. */
   reopen(): Promise<Cloud>;
   /** After this many more calls, no response is delivered, including that of the last call. `restore` ends this. */
   cutAfter(calls: number): void;
-  mend(): void;
+  restore(): void;
   /** Returns the number of calls so far, including those that were cut off. */
   calls(): number;
   /** Runs `act` before the provider responds to a call. 1 is the next call. */
@@ -22,17 +22,17 @@ export interface FaultyCloudLab extends CloudLab {
   /** Limits the provider's capacity to this many more instances. */
   allow(machines: number): void;
   /** Adds an unrelated instance in the same account and region, and returns its ID. */
-  addStranger(): Promise<string>;
+  addUnrelatedInstance(): Promise<string>;
 }
 
 /** Upper bound on the calls of a launch. More would only make the suite slow. */
 const CALLS_MAX = 80;
-const EMPTY_LOOKS = 3;
-const LOOKS_MAX = 60;
+const EMPTY_LISTINGS = 3;
+const LISTINGS_MAX = 60;
 const never = new AbortController().signal;
 
-export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<FaultyCloudLab>): void {
-  const orderFor = (lab: CloudLab, changes: Partial<LaunchOrder> = {}): LaunchOrder => ({
+export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<FaultyCloudHarness>): void {
+  const orderFor = (lab: CloudHarness, changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
     runId: 'run1',
     orderId: 'order-0',
     expiresWallMs: 1_900_000_000_000,
@@ -50,23 +50,23 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
   });
 
   /** Returns the runs that can be found by their tags alone, without any local record. */
-  const runsMarked = async (lab: CloudLab, cloud: Cloud): Promise<readonly string[]> => {
+  const taggedRuns = async (lab: CloudHarness, cloud: Cloud): Promise<readonly string[]> => {
     const machines = await cloud.list({ region: lab.region, runId: null });
-    const around = (await cloud.surroundings?.(lab.region)) ?? { ok: true, value: [] };
+    const around = (await cloud.listNetworkResources?.(lab.region)) ?? { ok: true, value: [] };
     if (!machines.ok || !around.ok) throw new Error(JSON.stringify([machines, around]));
     return [...machines.value.filter(({ state }) => state !== 'gone'), ...around.value].map(({ runId }) => runId);
   };
 
   /** Lists and terminates until several consecutive listings are empty, as the fleet does. */
-  const endAll = async (lab: FaultyCloudLab, cloud: Cloud): Promise<void> => {
+  const endAll = async (lab: FaultyCloudHarness, cloud: Cloud): Promise<void> => {
     const filter = { region: lab.region, runId: 'run1' };
     let emptyLooks = 0;
-    for (let look = 0; look < LOOKS_MAX && emptyLooks < EMPTY_LOOKS; look++) {
+    for (let look = 0; look < LISTINGS_MAX && emptyLooks < EMPTY_LISTINGS; look++) {
       const listed = await cloud.list(filter);
       if (!listed.ok) throw new Error(JSON.stringify(listed.problems));
       const alive = listed.value.filter(({ state }) => state === 'pending' || state === 'running').map(({ id }) => id);
-      const { refusals } = await cloud.terminate(filter, alive);
-      emptyLooks = alive.length === 0 && refusals.length === 0 ? emptyLooks + 1 : 0;
+      const { errors } = await cloud.terminate(filter, alive);
+      emptyLooks = alive.length === 0 && errors.length === 0 ? emptyLooks + 1 : 0;
       let hasPaused = false;
       await lab.until(async () => {
         const before = hasPaused;
@@ -77,7 +77,7 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
   };
 
   /** Runs `work` in a fresh harness for k = 1, 2, ... until k exceeds the number of calls. Returns the last k. */
-  const forEveryCall = async (work: (lab: FaultyCloudLab, k: number) => Promise<{ callsMade: number }>): Promise<number> => {
+  const forEveryCall = async (work: (lab: FaultyCloudHarness, k: number) => Promise<{ callsMade: number }>): Promise<number> => {
     for (let k = 1; k <= CALLS_MAX; k++) {
       const lab = await openLab();
       try {
@@ -94,11 +94,11 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
     it('launches as many instances as possible and explains the shortfall', async () => {
       const lab = await openLab();
       lab.allow(2);
-      const { instances, refusals } = await lab.cloud.launch(orderFor(lab), never);
+      const { instances, errors } = await lab.cloud.launch(orderFor(lab), never);
       expect(instances.length).toBe(2);
       expect(await lab.count()).toBe(2);
-      expect(refusals.length).toBeGreaterThan(0);
-      for (const { code, cause, hint } of refusals) {
+      expect(errors.length).toBeGreaterThan(0);
+      for (const { code, cause, hint } of errors) {
         expect(code).toMatch(/^QUILT_/);
         expect(['capacity', 'quota']).toContain(cause);
         expect(hint ?? '').not.toBe('');
@@ -108,7 +108,7 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
 
     it('neither lists nor terminates instances without its tags', async () => {
       const lab = await openLab();
-      const stranger = await lab.addStranger();
+      const stranger = await lab.addUnrelatedInstance();
       const { instances } = await lab.cloud.launch(orderFor(lab), never);
       const all = await lab.cloud.list({ region: lab.region, runId: null });
       expect(all.ok && all.value.map(({ id }) => id).sort()).toEqual(instances.map(({ id }) => id).sort());
@@ -123,12 +123,12 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
         lab.cutAfter(k);
         await lab.cloud.launch(orderFor(lab), never);
         const callsMade = lab.calls();
-        lab.mend();
+        lab.restore();
         const cloud = await lab.reopen();
-        await lab.until(async () => (await lab.leftovers()).length === 0 || (await runsMarked(lab, cloud)).includes('run1'));
+        await lab.until(async () => (await lab.leftovers()).length === 0 || (await taggedRuns(lab, cloud)).includes('run1'));
         await endAll(lab, cloud);
         expect(await lab.leftovers(), `killed at call ${k}`).toEqual([]);
-        expect(await runsMarked(lab, cloud)).toEqual([]);
+        expect(await taggedRuns(lab, cloud)).toEqual([]);
         return { callsMade };
       });
       expect(ks).toBeGreaterThan(3);
@@ -144,7 +144,7 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
           instances.map(({ id }) => id),
         );
         const callsMade = lab.calls() - before;
-        lab.mend();
+        lab.restore();
         await endAll(lab, await lab.reopen());
         expect(await lab.leftovers(), `killed at call ${k}`).toEqual([]);
         return { callsMade };
@@ -156,9 +156,9 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
         lab.cutAfter(k);
         await lab.cloud.launch(orderFor(lab), never);
         const callsMade = lab.calls();
-        lab.mend();
-        const { instances, refusals } = await (await lab.reopen()).launch(orderFor(lab), never);
-        expect(refusals, `killed at call ${k}`).toEqual([]);
+        lab.restore();
+        const { instances, errors } = await (await lab.reopen()).launch(orderFor(lab), never);
+        expect(errors, `killed at call ${k}`).toEqual([]);
         expect(new Set(instances.map(({ id }) => id)).size).toBe(3);
         expect(await lab.count(), `killed at call ${k}`).toBe(3);
         return { callsMade };

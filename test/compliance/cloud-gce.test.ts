@@ -20,7 +20,7 @@ cloudCompliance(cloudType, async () => {
     until: (predicate) => until('the machines are as expected', predicate),
     async close() {
       await google.close();
-      expect(google.complaints).toEqual([]);
+      expect(google.violations).toEqual([]);
     },
   };
 });

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { cloudType } from '../../bootstrap/clouds/local/index.ts';
 import { until } from '../support/until.ts';
-import { type CloudLab, cloudCompliance } from './cloud.ts';
+import { type CloudHarness, cloudCompliance } from './cloud.ts';
 
 /** Returns the instances according to the kernel: the distinct HOME folders below `folder` of live processes. Zombies have none. */
 function groupsBelow(folder: string): Set<string> {
@@ -22,7 +22,7 @@ function groupsBelow(folder: string): Set<string> {
   return groups;
 }
 
-async function openLab(): Promise<CloudLab> {
+async function openLab(): Promise<CloudHarness> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-local-'));
   const opened = await cloudType.create({
     environment: (name) => (name === 'QUILT_LOCAL_MACHINES' ? folder : undefined),

@@ -6,14 +6,14 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { LaunchOrder } from '../../bootstrap/cloud.ts';
+import type { CloudLaunchRequest } from '../../bootstrap/cloud.ts';
 import { typeNamed } from '../support/clouds/openstack-lab.ts';
 import {
   metadataFor,
-  openReal,
-  openRealLab,
+  openRealOpenStack,
+  openRealOpenStackHarness,
   REAL_REGION,
-  type RealLab,
+  type RealOpenStackHarness,
   realAccess,
   realComponents,
 } from '../support/clouds/openstack-real.ts';
@@ -23,10 +23,10 @@ const title = REAL_REGION === undefined ? 'real OpenStack: SKIPPED, nothing test
 const never = new AbortController().signal;
 
 describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
-  cloudCompliance(typeNamed('openstack'), openRealLab);
+  cloudCompliance(typeNamed('openstack'), openRealOpenStackHarness);
 
-  let lab: RealLab;
-  const order = (changes: Partial<LaunchOrder> = {}): LaunchOrder => ({
+  let lab: RealOpenStackHarness;
+  const order = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
     runId: 'run1',
     orderId: 'os-0',
     expiresWallMs: 1_900_000_000_000,
@@ -48,23 +48,23 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
       (await lab.alive()).map(({ id }) => id),
     );
   beforeEach(async () => {
-    lab = await openRealLab();
+    lab = await openRealOpenStackHarness();
   });
   afterEach(() => lab.close());
 
   it('gives each instance a floating IP, and releases them all', async () => {
-    const { instances, refusals } = await lab.cloud.launch(order({ address: 'reserved' }), never);
-    expect(refusals).toEqual([]);
+    const { instances, errors } = await lab.cloud.launch(order({ address: 'reserved' }), never);
+    expect(errors).toEqual([]);
     expect(new Set(instances.map(({ publicAddress }) => publicAddress)).size).toBe(2);
     for (const { publicAddress, privateAddress } of instances) {
       expect(publicAddress).toMatch(/^203\.0\.113\./);
       expect(privateAddress).toMatch(/^10\.77\.0\./);
     }
     const again = await lab.cloud.launch(order({ address: 'reserved' }), never);
-    expect(again.refusals).toEqual([]);
+    expect(again.errors).toEqual([]);
     expect((await lab.rows('network', 'floatingips', 'floatingips')).length).toBe(2);
     await lab.until(async () => (await lab.alive()).every(({ publicAddress }) => publicAddress !== null));
-    expect((await endAll()).refusals).toEqual([]);
+    expect((await endAll()).errors).toEqual([]);
     expect(await lab.rows('network', 'floatingips', 'floatingips')).toEqual([]);
   });
 
@@ -80,30 +80,30 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
     ]);
     for (const server of await lab.rows('compute', 'servers/detail', 'servers'))
       expect(server.security_groups).toEqual([{ name: 'quilt-run1' }, ...[]]);
-    expect((await endAll()).refusals).toEqual([]);
+    expect((await endAll()).errors).toEqual([]);
     const left = await lab.rows('network', 'security-groups', 'security_groups');
     expect(left.map(({ name }) => name)).toEqual(['default']);
   });
 
   it('falls back to the second type if no host fits the first, and leaves no failed instance', async () => {
-    const { instances, refusals } = await lab.cloud.launch(order({ machineTypes: ['m1.giant', 'm1.small'] }), never);
+    const { instances, errors } = await lab.cloud.launch(order({ machineTypes: ['m1.giant', 'm1.small'] }), never);
     expect(instances.map(({ machineType }) => machineType)).toEqual(['m1.small', 'm1.small']);
-    expect(refusals).toMatchObject([{ cause: 'capacity', message: expect.stringContaining('No valid host') }]);
+    expect(errors).toMatchObject([{ cause: 'capacity', message: expect.stringContaining('No valid host') }]);
     expect(await lab.count()).toBe(2);
   });
 
   it('reports an insufficient quota in validation and at launch', async () => {
     expect(await lab.cloud.validate(order({ count: 15 }))).toMatchObject([{ cause: 'quota' }]);
-    const { instances, refusals } = await lab.cloud.launch(order({ count: 11, machineTypes: ['m1.small'] }), never);
-    expect(refusals).toMatchObject([{ cause: 'quota' }]);
+    const { instances, errors } = await lab.cloud.launch(order({ count: 11, machineTypes: ['m1.small'] }), never);
+    expect(errors).toMatchObject([{ cause: 'quota' }]);
     expect(instances.length).toBe(10);
   });
 
   it('validates zones', async () => {
     expect(await lab.cloud.validate(order({ zones: ['nova'] }))).toEqual([]);
     expect(await lab.cloud.validate(order({ zones: ['mars'] }))).toMatchObject([{ cause: 'not-found', hint: 'its zones are nova' }]);
-    const { instances, refusals } = await lab.cloud.launch(order({ zones: ['mars', 'nova'] }), never);
-    expect(refusals).toMatchObject([{ cause: 'not-found' }]);
+    const { instances, errors } = await lab.cloud.launch(order({ zones: ['mars', 'nova'] }), never);
+    expect(errors).toMatchObject([{ cause: 'not-found' }]);
     expect(instances.map(({ zone }) => zone)).toEqual(['nova', 'nova']);
   });
 
@@ -114,7 +114,7 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
     ['an unknown image', { QUILT_OS_IMAGE: 'nobodys' }, 'not-found'],
     ['a port without a listener', { OS_AUTH_URL: 'http://127.0.0.1:9/v3' }, 'unreachable'],
   ])('rejects %s with its cause', async (_title, changes: Readonly<Record<string, string>>, cause) => {
-    const cloud = await openReal({ ...realComponents, environment: (name) => changes[name] ?? process.env[name] });
+    const cloud = await openRealOpenStack({ ...realComponents, environment: (name) => changes[name] ?? process.env[name] });
     expect(await cloud.validate(order())).toMatchObject([{ cause }]);
   });
 
@@ -134,7 +134,7 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
     await lab.until(async () => (await lab.count()) === 1);
     expect((await lab.alive()).map(({ id }) => id)).toEqual([other?.id]);
     metadata.close();
-    expect((await endAll()).refusals).toEqual([]);
+    expect((await endAll()).errors).toEqual([]);
     const access = await realAccess();
     for (const what of ['application_credentials', 'access_rules']) expect(await access.identity(what)).toEqual([]);
   });
@@ -154,9 +154,9 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
       vi.unstubAllGlobals();
     }
     expect(calls).toBeGreaterThan(k);
-    lab = await openRealLab();
-    await lab.until(async () => (await endAll()).refusals.length === 0 && (await lab.count()) === 0);
-    expect((await endAll()).refusals).toEqual([]);
+    lab = await openRealOpenStackHarness();
+    await lab.until(async () => (await endAll()).errors.length === 0 && (await lab.count()) === 0);
+    expect((await endAll()).errors).toEqual([]);
     expect(await lab.rows('network', 'floatingips', 'floatingips')).toEqual([]);
     expect((await lab.rows('network', 'security-groups', 'security_groups')).map(({ name }) => name)).toEqual(['default']);
     expect(await (await realAccess()).identity('application_credentials')).toEqual([]);

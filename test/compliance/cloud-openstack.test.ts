@@ -2,7 +2,7 @@
 // test/support/clouds.
 
 import { describe } from 'vitest';
-import { openStackLab, typeOfKind } from '../support/clouds/openstack-lab.ts';
+import { createOpenStackHarness, typeOfKind } from '../support/clouds/openstack-lab.ts';
 import { cloudCompliance } from './cloud.ts';
 import { cloudFaultCompliance } from './cloud-faults.ts';
 
@@ -11,6 +11,6 @@ describe.each([
   ["Rackspace's classic cloud", 'classic'],
   ['Rackspace OpenStack Flex', 'flex'],
 ] as const)('%s', (_title, kind) => {
-  cloudCompliance(typeOfKind(kind), () => openStackLab(kind));
-  cloudFaultCompliance(typeOfKind(kind), () => openStackLab(kind));
+  cloudCompliance(typeOfKind(kind), () => createOpenStackHarness(kind));
+  cloudFaultCompliance(typeOfKind(kind), () => createOpenStackHarness(kind));
 });

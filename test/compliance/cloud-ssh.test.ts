@@ -3,17 +3,17 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import type { Cloud, Instance, LaunchOrder } from '../../bootstrap/cloud.ts';
+import type { Cloud, CloudLaunchRequest, Instance } from '../../bootstrap/cloud.ts';
 import { cloudType } from '../../bootstrap/clouds/ssh/index.ts';
-import { HOSTS, type SshLab, sshd, startSshLab } from '../support/clouds/sshd.ts';
-import { letOthersGoFirst } from '../support/courtesy.ts';
+import { HOSTS, type SshHarness, sshd, startSshHarness } from '../support/clouds/sshd.ts';
+import { lowerTestPriority } from '../support/courtesy.ts';
 import { freePort } from '../support/peers/ports.ts';
 import { until } from '../support/until.ts';
 import { cloudCompliance } from './cloud.ts';
 
 const never = new AbortController().signal;
 
-let lab: SshLab;
+let lab: SshHarness;
 let folder = '';
 let port = 0;
 const configWith = (name: string, key?: string, known?: string): string => lab.configWith(name, key, known);
@@ -60,7 +60,7 @@ function isSleepOfTimer(pid: string): boolean {
   return parent !== '0' && readFileSync(`/proc/${parent}/cmdline`, 'utf8').includes('timer.sh');
 }
 
-const order = (changes: Partial<LaunchOrder> = {}): LaunchOrder => ({
+const order = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
   runId: 'run1',
   orderId: 'order-0',
   expiresWallMs: 1_900_000_000_000,
@@ -86,12 +86,12 @@ async function endAll(cloud: Cloud, instances: readonly Instance[]): Promise<voi
 }
 
 const causesOf = async (cloud: Cloud): Promise<string[]> =>
-  (await cloud.launch(order(), never)).refusals.map(({ code, cause }) => `${code} ${cause}`);
+  (await cloud.launch(order(), never)).errors.map(({ code, cause }) => `${code} ${cause}`);
 
-letOthersGoFirst();
+lowerTestPriority();
 describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, () => {
   beforeAll(async () => {
-    lab = await startSshLab();
+    lab = await startSshHarness();
     ({ folder, port } = lab);
   }, 30_000);
   afterAll(() => lab.close());
@@ -155,17 +155,17 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
     inLab(async (cloud, machines) => {
       await cloud.launch(order({ userData: '#!/bin/sh\necho secret >ticket\n' }), never);
       await until('it has ended', async () => homesBelow(machines).length === 0);
-      expect((await cloud.terminate({ region: 'lab', runId: 'run1' }, [])).refusals).toEqual([]);
+      expect((await cloud.terminate({ region: 'lab', runId: 'run1' }, [])).errors).toEqual([]);
       expect(readdirSync(join(machines, 'host 0'))).toEqual(['lock']);
     }));
 
   it('skips a busy host, and reports the shortfall when no hosts are left', () =>
     inLab(async (cloud) => {
       await cloud.launch(order({ runId: 'other', count: 2 }), never);
-      const { instances, refusals } = await cloud.launch(order({ count: 3 }), never);
+      const { instances, errors } = await cloud.launch(order({ count: 3 }), never);
       expect(instances.map(({ id }) => id.split(':')[0])).toEqual([HOSTS[2], HOSTS[3]]);
-      expect(refusals.map(({ code, cause }) => `${code} ${cause}`)).toContain('QUILT_SSH_START capacity');
-      expect(refusals.at(-1)).toMatchObject({ code: 'QUILT_SSH_SHORT', cause: 'capacity' });
+      expect(errors.map(({ code, cause }) => `${code} ${cause}`)).toContain('QUILT_SSH_START capacity');
+      expect(errors.at(-1)).toMatchObject({ code: 'QUILT_SSH_SHORT', cause: 'capacity' });
     }));
 
   it('chooses by cores and label', () =>

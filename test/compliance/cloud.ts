@@ -4,9 +4,9 @@
 // for the provider's state changes.
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Cloud, CloudType, Instance, LaunchOrder } from '../../bootstrap/cloud.ts';
+import type { Cloud, CloudLaunchRequest, CloudType, Instance } from '../../bootstrap/cloud.ts';
 
-export interface CloudLab {
+export interface CloudHarness {
   readonly cloud: Cloud;
   readonly region: string;
   readonly machineType: string;
@@ -21,9 +21,9 @@ export interface CloudLab {
 
 const never = new AbortController().signal;
 
-export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudLab>): void {
-  let lab: CloudLab;
-  const order = (changes: Partial<LaunchOrder> = {}): LaunchOrder => ({
+export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudHarness>): void {
+  let lab: CloudHarness;
+  const order = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
     runId: 'run1',
     orderId: 'order-0',
     expiresWallMs: 1_900_000_000_000,
@@ -45,9 +45,9 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudLab
     return result.value.filter(({ state }) => state === 'pending' || state === 'running');
   };
   const idsOf = (instances: readonly Instance[]): string[] => instances.map(({ id }) => id).sort();
-  const launch = async (changes?: Partial<LaunchOrder>): Promise<readonly Instance[]> => {
-    const { instances, refusals } = await lab.cloud.launch(order(changes), never);
-    expect(refusals).toEqual([]);
+  const launch = async (changes?: Partial<CloudLaunchRequest>): Promise<readonly Instance[]> => {
+    const { instances, errors } = await lab.cloud.launch(order(changes), never);
+    expect(errors).toEqual([]);
     return instances;
   };
 
@@ -104,7 +104,7 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudLab
     it('tags every resource with the run and its expiry', async () => {
       await launch({ count: 1 });
       await launch({ count: 1, runId: 'run2', expiresWallMs: 1_900_000_000_001 });
-      const around = (await lab.cloud.surroundings?.(lab.region)) ?? { ok: true, value: [] };
+      const around = (await lab.cloud.listNetworkResources?.(lab.region)) ?? { ok: true, value: [] };
       if (!around.ok) throw new Error(JSON.stringify(around.problems));
       const ends = [...(await listed(null)), ...around.value].map(({ runId, expiresWallMs }) => `${runId} ${expiresWallMs}`);
       expect([...new Set(ends)].sort()).toEqual(['run1 1900000000000', 'run2 1900000000001']);
@@ -129,12 +129,12 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudLab
       const [first, second] = idsOf(await launch({ count: 2 })) as [string, string];
       const other = await launch({ count: 1, runId: 'run2' });
       const filter = { region: lab.region, runId: 'run1' };
-      expect((await lab.cloud.terminate(filter, [first, ...idsOf(other)])).refusals).toEqual([]);
+      expect((await lab.cloud.terminate(filter, [first, ...idsOf(other)])).errors).toEqual([]);
       await lab.until(async () => (await lab.count()) === 2);
       expect(idsOf(await listed())).toEqual([second]);
       expect(idsOf(await listed('run2'))).toEqual(idsOf(other));
-      expect((await lab.cloud.terminate(filter, [first, second])).refusals).toEqual([]);
-      expect((await lab.cloud.terminate(filter, [first, second])).refusals).toEqual([]);
+      expect((await lab.cloud.terminate(filter, [first, second])).errors).toEqual([]);
+      expect((await lab.cloud.terminate(filter, [first, second])).errors).toEqual([]);
       await lab.until(async () => (await lab.count()) === 1);
     });
 

@@ -10,7 +10,7 @@ const read = (path: string): string => readFileSync(new URL(`../../node/endpoint
 
 endpointCompliance(endpointType as EndpointType<unknown>, {
   behavior: (port) => ({ target: `127.0.0.1:${port}`, every: '20ms', timeout: '300ms' }),
-  sign: 'tcp_connect_duration',
+  expectedMetric: 'tcp_connect_duration',
   isConnectOnly: true,
 });
 

@@ -10,35 +10,35 @@ import { createAdmission } from '../../node/worker/targets.ts';
 import { createTimers } from '../../node/worker/timers.ts';
 import { scenarioFolder } from './endpoint-samples.ts';
 
-export interface Harness {
+export interface EndpointHarness {
   /** The failures with their fields. */
   readonly errors: Required<Pick<ErrorCount, 'cause' | 'example' | 'fields'>>[];
   readonly factory: EndpointFactory;
   /** The values recorded so far, keyed by METRIC and by METRIC:VALUE for each tag. */
   readonly recorded: Map<string, number[]>;
   /** Violations of the metric declarations. */
-  readonly complaints: string[];
+  readonly violations: string[];
   readonly failures: string[];
   readonly broken: string[];
   /** Returns the number of sessions that are currently joined. */
   readonly joined: () => number;
-  readonly run: (graceMs: number) => Running;
+  readonly run: (graceMs: number) => RunningEndpoint;
   readonly close: () => Promise<void>;
 }
 
-export interface Running {
+export interface RunningEndpoint {
   /** Resolves to the time from the abort to the end, or to null if it ended earlier. Rejects if run() does. */
   readonly ended: Promise<number | null>;
   readonly abort: (reason: 'leave' | 'drain' | 'now') => void;
 }
 
-function watchedRecorder(type: EndpointType<unknown>, options: unknown, recorded: Map<string, number[]>, complaints: string[]): Recorder {
+function watchedRecorder(type: EndpointType<unknown>, options: unknown, recorded: Map<string, number[]>, violations: string[]): Recorder {
   const declared = new Map([...type.metrics, ...(type.metricsOf?.(options) ?? [])].map((metric) => [metric.name, metric]));
-  const judge = (kind: MetricKind, name: string, tags: Tags = {}): ((value: number | boolean) => void) => {
+  const checkDeclared = (kind: MetricKind, name: string, tags: Tags = {}): ((value: number | boolean) => void) => {
     const metric = declared.get(name);
-    if (metric === undefined) complaints.push(`${name} is not declared`);
-    else if (metric.kind !== kind) complaints.push(`${name} is declared as ${metric.kind}, not ${kind}`);
-    for (const tag of Object.keys(tags)) if (!metric?.tags?.includes(tag)) complaints.push(`tag ${tag} of ${name} is not declared`);
+    if (metric === undefined) violations.push(`${name} is not declared`);
+    else if (metric.kind !== kind) violations.push(`${name} is declared as ${metric.kind}, not ${kind}`);
+    for (const tag of Object.keys(tags)) if (!metric?.tags?.includes(tag)) violations.push(`tag ${tag} of ${name} is not declared`);
     const keys = [name, ...Object.values(tags).map((value) => `${name}:${value}`)];
     return (value) => {
       for (const key of keys) {
@@ -52,35 +52,35 @@ function watchedRecorder(type: EndpointType<unknown>, options: unknown, recorded
     (name: string, note: (value: number) => void) =>
     (value: number): void => {
       note(value);
-      if (!Number.isFinite(value) || value < 0) complaints.push(`${name} recorded ${value}`);
+      if (!Number.isFinite(value) || value < 0) violations.push(`${name} recorded ${value}`);
     };
   return {
-    trend: (name, tags) => ({ record: finite(name, judge('trend', name, tags)) }),
-    counter: (name, tags) => ({ add: finite(name, judge('counter', name, tags)) }),
-    rate: (name, tags) => ({ add: judge('rate', name, tags) }),
+    trend: (name, tags) => ({ record: finite(name, checkDeclared('trend', name, tags)) }),
+    counter: (name, tags) => ({ add: finite(name, checkDeclared('counter', name, tags)) }),
+    rate: (name, tags) => ({ add: checkDeclared('rate', name, tags) }),
     gauge: (name, tags) => {
-      const note = judge('gauge', name, tags);
+      const note = checkDeclared('gauge', name, tags);
       return { set: note, add: note };
     },
   };
 }
 
-export async function createHarness(
+export async function createEndpointHarness(
   type: EndpointType<unknown>,
   options: unknown,
   targets: readonly string[],
   group = 'sample',
-): Promise<Harness> {
+): Promise<EndpointHarness> {
   const recorded = new Map<string, number[]>();
-  const [complaints, failures, broken]: [string[], string[], string[]] = [[], [], []];
-  const errors: Harness['errors'] = [];
+  const [violations, failures, broken]: [string[], string[], string[]] = [[], [], []];
+  const errors: EndpointHarness['errors'] = [];
   const joined = new Set<number>();
   let runs = 0;
   const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onFault: (error) => broken.push(String(error)) });
   const factory = await type.prepare({
     group,
     options,
-    recorder: watchedRecorder(type, options, recorded, complaints),
+    recorder: watchedRecorder(type, options, recorded, violations),
     clock,
     wallNowMs,
     health: { taint: () => {}, socketDrops: () => {} },
@@ -88,15 +88,15 @@ export async function createHarness(
     workFolder: tmpdir(),
     scenarioFolder,
   });
-  const run = (graceMs: number): Running => {
+  const run = (graceMs: number): RunningEndpoint => {
     const controller = new AbortController();
     const nowMs = clock.nowMs();
     const index = runs++;
     let abortedMs = Number.NaN;
     const context: EndpointContext = {
-      share: { stripe: 0, stripes: 1, endpointsMax: 1 },
+      partition: { stripe: 0, stripes: 1, endpointsMax: 1 },
       endpointIndex: index,
-      lifeIndex: 0,
+      sessionIndex: 0,
       values: { 'endpoint.index': String(index), 'endpoint.id': `${group}-${index}`, 'group.name': group },
       rng: createRng(index),
       dueMs: nowMs,
@@ -112,9 +112,9 @@ export async function createHarness(
         failures.push(`${cause}: ${example}`);
         errors.push({ cause, example, fields });
       },
-      broken: (cause, example) => void broken.push(`${cause}: ${example}`),
+      reportGeneratorError: (cause, example) => void broken.push(`${cause}: ${example}`),
       joined: () => void joined.add(index),
-      thrownOut: () => void joined.delete(index),
+      disconnected: () => void joined.delete(index),
     };
     const endpoint = factory.create(context);
     const ended = endpoint.run().then(() => (Number.isNaN(abortedMs) ? null : clock.nowMs() - abortedMs));
@@ -130,7 +130,7 @@ export async function createHarness(
   return {
     factory,
     recorded,
-    complaints,
+    violations,
     failures,
     errors,
     broken,

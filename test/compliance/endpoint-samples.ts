@@ -2,25 +2,25 @@
 // and does some work against a healthy target. The suite fails until a new type is added here.
 
 import { fileURLToPath } from 'node:url';
-import type { SystemPart } from '../support/parts.ts';
+import type { SystemProgram } from '../support/parts.ts';
 
-export interface Sample {
+export interface EndpointSample {
   /** `port` is the misbehaving test server on 127.0.0.1. */
   readonly behavior: (port: number) => object;
   /** A metric that must be recorded against a healthy target. */
-  readonly sign: string;
+  readonly expectedMetric: string;
   /** Set if the type ignores what the target sends, so garbage is not a failure. */
   readonly isConnectOnly?: boolean;
   /** Set if the type sends only datagrams, so a missing server looks like silence instead of a refused connection. */
   readonly isDatagram?: boolean;
   /** Targets in addition to the test server's port. */
   readonly targets?: readonly string[];
-  readonly needs?: readonly SystemPart[];
+  readonly needs?: readonly SystemProgram[];
 }
 
 export const scenarioFolder = fileURLToPath(new URL('../../node/endpoints/examples/', import.meta.url));
 
-export const samples: Readonly<Record<string, Sample>> = {
+export const samples: Readonly<Record<string, EndpointSample>> = {
   http: {
     behavior: (port) => ({
       baseUrl: `http://127.0.0.1:${port}`,
@@ -33,7 +33,7 @@ export const samples: Readonly<Record<string, Sample>> = {
         { name: 'post', method: 'POST', url: '/', json: { id: '${endpoint.id}' } },
       ],
     }),
-    sign: 'http_req_duration',
+    expectedMetric: 'http_req_duration',
   },
   websocket: {
     behavior: (port) => ({
@@ -45,18 +45,18 @@ export const samples: Readonly<Record<string, Sample>> = {
       reconnect: { attempts: 5, wait: '20ms', factor: 1 },
       after: [{ name: 'bye', url: `http://127.0.0.1:${port}/`, timeout: '200ms' }],
     }),
-    sign: 'ws_rtt',
+    expectedMetric: 'ws_rtt',
   },
   hls: {
     behavior: (port) => ({ url: `http://127.0.0.1:${port}/live.m3u8`, timeout: '800ms', restart: '50ms' }),
-    sign: 'hls_first_frame',
+    expectedMetric: 'hls_first_frame',
   },
   viewer: {
     behavior: (port) => ({
       stream: { url: `http://127.0.0.1:${port}/live.m3u8`, timeout: '800ms', restart: '50ms' },
       socket: { url: `ws://127.0.0.1:${port}/`, hello: [{ text: 'here' }], reconnect: { attempts: 5, wait: '20ms', factor: 1 } },
     }),
-    sign: 'hls_first_frame',
+    expectedMetric: 'hls_first_frame',
   },
   webrtc: {
     behavior: (port) => ({
@@ -64,7 +64,7 @@ export const samples: Readonly<Record<string, Sample>> = {
       subscribe: { only: 'audio' },
       reconnect: { attempts: 2, wait: '20ms', factor: 1 },
     }),
-    sign: 'webrtc_first_packet',
+    expectedMetric: 'webrtc_first_packet',
     targets: ['127.0.0.1:*'],
   },
   exec: {
@@ -75,7 +75,7 @@ export const samples: Readonly<Record<string, Sample>> = {
       endpointsPerProcess: 4,
       metrics: { echo_rtt: { kind: 'trend', unit: 'ms' }, echo_lines: { kind: 'counter' } },
     }),
-    sign: 'echo_rtt',
+    expectedMetric: 'echo_rtt',
     needs: ['python3'],
   },
   sip: {
@@ -86,7 +86,7 @@ export const samples: Readonly<Record<string, Sample>> = {
       redial: { attempts: 5, wait: '20ms', factor: 1 },
       media: { firstPacketWithin: '800ms' },
     }),
-    sign: 'sip_call_setup',
+    expectedMetric: 'sip_call_setup',
   },
   h323: {
     behavior: (port) => ({
@@ -95,7 +95,7 @@ export const samples: Readonly<Record<string, Sample>> = {
       joinedWhen: 'media',
       redial: { attempts: 5, wait: '20ms', factor: 1 },
     }),
-    sign: 'h323_call_setup',
+    expectedMetric: 'h323_call_setup',
   },
   rtp: {
     behavior: (port) => ({
@@ -103,7 +103,7 @@ export const samples: Readonly<Record<string, Sample>> = {
       joinedWhen: 'media',
       firstPacketWithin: '800ms',
     }),
-    sign: 'rtp_first_packet',
+    expectedMetric: 'rtp_first_packet',
     isDatagram: true,
   },
   sipp: {
@@ -114,7 +114,7 @@ export const samples: Readonly<Record<string, Sample>> = {
       calls: { length: '50ms', rate: 5 },
       timeouts: { receive: '800ms' },
     }),
-    sign: 'sipp_response_time',
+    expectedMetric: 'sipp_response_time',
     needs: ['sipp'],
   },
 };

@@ -5,9 +5,9 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { EndpointType } from '../../node/endpoints/endpoint.ts';
 import { needs } from '../support/parts.ts';
-import { createHarness, type Harness } from './endpoint-harness.ts';
-import type { Sample } from './endpoint-samples.ts';
-import { moods, type NastyServer, startNastyServer } from './nasty-server.ts';
+import { createEndpointHarness, type EndpointHarness } from './endpoint-harness.ts';
+import type { EndpointSample } from './endpoint-samples.ts';
+import { type MisbehavingServer, SERVER_MODES, startMisbehavingServer } from './nasty-server.ts';
 
 const GRACE_MS = 1000;
 /** A busy machine may notice the end of a grace period slightly late. An endpoint that ignores it runs into the test's timeout. */
@@ -16,19 +16,19 @@ const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout
 
 const resources = (kind: RegExp): number => process.getActiveResourcesInfo().filter((name) => kind.test(name)).length;
 
-export function endpointCompliance(type: EndpointType<unknown>, sample: Sample): void {
+export function endpointCompliance(type: EndpointType<unknown>, sample: EndpointSample): void {
   const need = needs(...(sample.needs ?? []));
   describe.skipIf(need.isMissing)(need.title(`endpoint type ${type.type}`), () => {
-    let server: NastyServer;
-    let harness: Harness;
+    let server: MisbehavingServer;
+    let harness: EndpointHarness;
     const optionsOf = (port = server.port): unknown => type.options.parse(sample.behavior(port));
-    const start = async (targets = [`127.0.0.1:${server.port}`], port?: number): Promise<Harness> => {
-      harness = await createHarness(type, optionsOf(port), [...targets, ...(sample.targets ?? [])]);
+    const start = async (targets = [`127.0.0.1:${server.port}`], port?: number): Promise<EndpointHarness> => {
+      harness = await createEndpointHarness(type, optionsOf(port), [...targets, ...(sample.targets ?? [])]);
       return harness;
     };
 
     beforeEach(async () => {
-      server = await startNastyServer();
+      server = await startMisbehavingServer();
     });
     afterEach(async () => {
       await harness?.close();
@@ -48,16 +48,18 @@ export function endpointCompliance(type: EndpointType<unknown>, sample: Sample):
     it('works against a healthy target, and records only declared metrics', async () => {
       await start();
       const running = Array.from({ length: 3 }, () => harness.run(GRACE_MS));
-      await expect.poll(() => harness.recorded.has(sample.sign) && harness.joined() === 3, { timeout: 10_000, interval: 20 }).toBe(true);
+      await expect
+        .poll(() => harness.recorded.has(sample.expectedMetric) && harness.joined() === 3, { timeout: 10_000, interval: 20 })
+        .toBe(true);
       for (const each of running) each.abort('leave');
       await Promise.all(running.map(({ ended }) => ended));
-      expect(harness.complaints).toEqual([]);
+      expect(harness.violations).toEqual([]);
       expect(harness.broken).toEqual([]);
       expect(harness.failures).toEqual([]);
     });
 
     it('sends nothing to a target that is not listed', async () => {
-      const outcome = await createHarness(type, optionsOf(), ['127.0.0.1:1']).then(
+      const outcome = await createEndpointHarness(type, optionsOf(), ['127.0.0.1:1']).then(
         async (made) => {
           harness = made;
           const running = made.run(GRACE_MS);
@@ -72,10 +74,10 @@ export function endpointCompliance(type: EndpointType<unknown>, sample: Sample):
       expect(server.accepted()).toBe(0);
     });
 
-    it.each(moods.flatMap((mood) => (['leave', 'drain', 'now'] as const).map((reason) => [mood, reason] as const)))(
+    it.each(SERVER_MODES.flatMap((mood) => (['leave', 'drain', 'now'] as const).map((reason) => [mood, reason] as const)))(
       'with a target that is %s, leaves in time when told to %s at any stage',
       async (mood, reason) => {
-        server.mood = mood;
+        server.mode = mood;
         await start();
         const stages = [0, 15, 60, 250].map(async (afterMs) => {
           const running = harness.run(GRACE_MS);
@@ -86,12 +88,12 @@ export function endpointCompliance(type: EndpointType<unknown>, sample: Sample):
         const limitMs = (reason === 'now' ? 100 : GRACE_MS) + SLACK_MS;
         for (const tookMs of await Promise.all(stages)) expect(tookMs ?? 0).toBeLessThan(limitMs);
         expect(harness.broken).toEqual([]);
-        expect(harness.complaints).toEqual([]);
+        expect(harness.violations).toEqual([]);
       },
     );
 
     it.each(['resetting', 'garbage', 'half'] as const)('attributes the errors of a target that is %s to the target', async (mood) => {
-      server.mood = mood;
+      server.mode = mood;
       // A plain echo client may mistake garbage for its echo.
       const isTextBlind = sample.isConnectOnly || (type.type === 'exec' && mood !== 'resetting');
       await start();
@@ -113,7 +115,7 @@ export function endpointCompliance(type: EndpointType<unknown>, sample: Sample):
       running.abort('leave');
       await running.ended;
       expect(harness.broken).toEqual([]);
-      server = await startNastyServer();
+      server = await startMisbehavingServer();
     });
 
     it('leaks no connection or process when closed while running', async () => {

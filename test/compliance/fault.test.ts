@@ -5,8 +5,8 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
-import { ONLY_WATCHING } from '../../node/scout/allow-file.ts';
-import { refusalOf } from '../../node/scout/allowance.ts';
+import { MONITOR_ONLY } from '../../node/scout/allow-file.ts';
+import { policyViolationOf } from '../../node/scout/allowance.ts';
 import { faultOf, scoutFileOf } from '../support/fault-lab.ts';
 
 const manual = readFileSync(new URL('../../docs/fault-types.md', import.meta.url), 'utf8');
@@ -34,7 +34,9 @@ describe.each([...(await loadFaultTypes())])('the fault type %s', (name, type) =
   });
 
   it('is denied on a host until its type and its targets are allowed', () => {
-    for (const file of [ONLY_WATCHING, scoutFileOf({ allow: { faults: [name] } })])
-      expect(refusalOf(file, faultOf(name, example), type)).toMatch(type.actor === 'scout' ? /allow\./ : /not a fault that scouts apply/);
+    for (const file of [MONITOR_ONLY, scoutFileOf({ allow: { faults: [name] } })])
+      expect(policyViolationOf(file, faultOf(name, example), type)).toMatch(
+        type.actor === 'scout' ? /allow\./ : /not a fault that scouts apply/,
+      );
   });
 });

@@ -11,10 +11,10 @@ import { identityFromSeed, loadIdentity, saveIdentity } from '../../node/adapter
 import { decodeText } from '../../node/base/decode-text.ts';
 import type { Problem, Result } from '../../node/base/errors.ts';
 import { readScenarioFile } from '../../node/commands/parts/read-scenario.ts';
-import { ticketIn } from '../../node/commands/parts/ticket-in.ts';
+import { readTicketArgument } from '../../node/commands/parts/ticket-in.ts';
 import { readInjection } from '../../node/endpoints/sipp/injection.ts';
-import { linkProblems } from '../../node/http/link.ts';
-import { needsOf, plainXml } from '../../node/programs/sipp-scenario.ts';
+import { connectionSettingsProblems } from '../../node/http/link.ts';
+import { normalizeSippXml, sippRequirementsOf } from '../../node/programs/sipp-scenario.ts';
 import { readRtpStream } from '../../node/wire/pcap-rtp.ts';
 import { readWav } from '../../node/wire/wav.ts';
 import { readTable } from '../../scenarios/read-table.ts';
@@ -31,11 +31,11 @@ export interface FileKind {
   readonly refused?: Readonly<Record<string, RegExp>>;
 }
 
-const told = (problems: readonly Problem[]): Error => new Error(problems.map(({ message, hint }) => `${message} (${hint})`).join('\n'));
+const toError = (problems: readonly Problem[]): Error => new Error(problems.map(({ message, hint }) => `${message} (${hint})`).join('\n'));
 
-function understood<T>(result: Result<T>): T {
+function unwrap<T>(result: Result<T>): T {
   if (result.ok) return result.value;
-  throw told(result.problems);
+  throw toError(result.problems);
 }
 
 /** Adapts a reader that takes a path. The file is readable only by its owner, as keys must be. */
@@ -78,7 +78,7 @@ const USERS = [
 ];
 
 const tableIn = (file: string) => (bytes: Uint8Array) => {
-  const { table } = understood(readTable({ name: 'people', file, unique: true }, filesOf({ [file]: bytes })));
+  const { table } = unwrap(readTable({ name: 'people', file, unique: true }, filesOf({ [file]: bytes })));
   return { columns: table.columns, rows: [...table.rows] };
 };
 
@@ -93,7 +93,7 @@ const xml = `<?xml version="1.0" encoding="UTF-8"?>
 `;
 
 const operator = identityFromSeed(new Uint8Array(32).fill(7));
-const ticket = understood(
+const ticket = unwrap(
   encodeTicket(
     {
       swarmId: 's1',
@@ -113,7 +113,7 @@ const ticket = understood(
 function keyText(): string {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-key-'));
   const path = join(folder, 'operator.key');
-  understood(saveIdentity(path, operator));
+  unwrap(saveIdentity(path, operator));
   const text = readFileSync(path, 'utf8');
   rmSync(folder, { recursive: true });
   return text;
@@ -122,7 +122,7 @@ function keyText(): string {
 const pair = selfSigned();
 
 /** Returns duration, pitch and level, the properties that a listener would notice. */
-function heard(bytes: Uint8Array): object {
+function audioProperties(bytes: Uint8Array): object {
   const read = readWav(bytes);
   if (!read.ok) throw new Error(read.failure.detail);
   const { samples } = read;
@@ -144,7 +144,7 @@ export const FILE_KINDS: readonly FileKind[] = [
     name: 'a scenario',
     samples: { text: scenario, words: scenario },
     read: onDisk(async (path) => {
-      const { notes: _, ...scenario } = understood(await readScenarioFile(path, {})).scenario;
+      const { notes: _, ...scenario } = unwrap(await readScenarioFile(path, {})).scenario;
       return scenario;
     }),
   },
@@ -154,17 +154,17 @@ export const FILE_KINDS: readonly FileKind[] = [
     name: "SIPp's scenario",
     samples: { text: xml },
     read(bytes) {
-      const given = understood(decodeText(Buffer.from(plainXml(bytes) ?? bytes))).text;
+      const given = unwrap(decodeText(Buffer.from(normalizeSippXml(bytes) ?? bytes))).text;
       expect(given).not.toMatch(/^\ufeff|\r(?!\n)/);
-      return { needs: understood(needsOf(bytes)), given: given.replaceAll('\r\n', '\n').trimEnd() };
+      return { needs: unwrap(sippRequirementsOf(bytes)), given: given.replaceAll('\r\n', '\n').trimEnd() };
     },
   },
   {
     name: "SIPp's users",
     samples: { text: 'SEQUENTIAL\nann;one\nJürgen;two\n' },
-    read: (bytes) => understood(readInjection(bytes)),
+    read: (bytes) => unwrap(readInjection(bytes)),
   },
-  { name: 'speech', samples: { speech: 440 }, read: heard },
+  { name: 'speech', samples: { speech: 440 }, read: audioProperties },
   {
     name: 'a capture',
     samples: { capture: [1, 2, 3, 4] },
@@ -174,24 +174,24 @@ export const FILE_KINDS: readonly FileKind[] = [
       return read.stream.packets.map(({ atMs, ticks, payload }) => ({ atMs: Math.round(atMs), ticks, payload: [...payload] }));
     },
   },
-  { name: 'a ticket', samples: { text: `${ticket}\n` }, read: onDisk((path) => understood(ticketIn(`@${path}`))) },
+  { name: 'a ticket', samples: { text: `${ticket}\n` }, read: onDisk((path) => unwrap(readTicketArgument(`@${path}`))) },
   {
     name: "an operator's key",
     samples: { text: keyText() },
-    read: onDisk((path) => understood(loadIdentity(path)).nodeId),
+    read: onDisk((path) => unwrap(loadIdentity(path)).nodeId),
   },
   {
     name: 'a list of hosts',
     samples: { text: 'Zürich:\n  - { host: 10.0.0.5, user: load, cores: 8, labels: { ort: Zürich } }\n'.replace(/^Zürich/, 'zurich') },
-    read: onDisk((path) => [...understood(readInventory(path))]),
+    read: onDisk((path) => [...unwrap(readInventory(path))]),
   },
   {
     name: 'a certificate',
     samples: { text: pair.cert },
     read(bytes) {
       const files = filesOf({ './cert.pem': bytes, './key.pem': pair.key });
-      const problems = linkProblems({ tls: { ca: './cert.pem', cert: './cert.pem', key: './key.pem' } }, files);
-      if (problems.length > 0) throw told(problems);
+      const problems = connectionSettingsProblems({ tls: { ca: './cert.pem', cert: './cert.pem', key: './key.pem' } }, files);
+      if (problems.length > 0) throw toError(problems);
       return 'taken';
     },
   },

@@ -3,8 +3,8 @@
 
 import { gzipSync } from 'node:zlib';
 import { strToU8, zipSync } from 'fflate';
-import { call, classic, nextGeneration } from '../support/captures.ts';
-import { chunk, type WavRecipe, wav } from '../support/wav-files.ts';
+import { buildPcap, buildPcapng, call } from '../support/captures.ts';
+import { chunk, type WavOptions, wav } from '../support/wav-files.ts';
 
 /** The first row names the columns. */
 export type Rows = readonly (readonly string[])[];
@@ -26,12 +26,12 @@ export interface Samples {
   readonly capture: readonly number[];
 }
 
-type Ways<Sample> = Readonly<Record<string, (sample: Sample) => Uint8Array>>;
+type Variants<Sample> = Readonly<Record<string, (sample: Sample) => Uint8Array>>;
 
 const utf8 = (text: string): Uint8Array => Buffer.from(text);
 const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
 
-const text: Ways<string> = {
+const text: Variants<string> = {
   'byte order mark': (text) => utf8(`\ufeff${text}`),
   'two byte order marks': (text) => utf8(`\ufeff\ufeff${text}`),
   'UTF-16': (text) => utf16(`\ufeff${text}`),
@@ -59,15 +59,15 @@ export const csvText = (rows: Rows, separator = ',', quote = quotedIfNeeded): st
   rows.map((row) => `${row.map(quote).join(separator)}\n`).join('');
 
 /** Adds padding around each cell, outside any quotes. */
-const edged =
+const padded =
   (before: string, after: string) =>
   (rows: Rows): Uint8Array =>
     utf8(csvText(rows, ',', (cell) => `${before}${quotedIfNeeded(cell)}${after}`));
 
-const csv: Ways<Rows> = {
-  'surrounding spaces': edged(' ', '  '),
-  'surrounding no-break spaces': edged('\u00a0', '\u202f'),
-  'invisible characters': edged('\u200b', '\ufeff'),
+const csv: Variants<Rows> = {
+  'surrounding spaces': padded(' ', '  '),
+  'surrounding no-break spaces': padded('\u00a0', '\u202f'),
+  'invisible characters': padded('\u200b', '\ufeff'),
   ...Object.fromEntries(Object.entries(sheets).map(([name, edit]) => [name, (rows: Rows) => utf8(csvText(edit(rows)))])),
   semicolons: (rows) => utf8(csvText(rows, ';')),
   tabs: (rows) => utf8(csvText(rows, '\t')),
@@ -107,7 +107,7 @@ function workbook(rows: Rows, { prefix = '', isShared = false, sheet = 'Sheet1',
   });
 }
 
-const workbooks: Ways<Rows> = {
+const workbooks: Variants<Rows> = {
   ...Object.fromEntries(Object.entries(sheets).map(([name, edit]) => [name, (rows: Rows) => workbook(edit(rows))])),
   plain: (rows) => workbook(rows),
   'surrounding spaces and invisible characters': (rows) => workbook(rows.map((row) => row.map((cell) => `\u200b\u00a0 ${cell}\u202f `))),
@@ -124,7 +124,7 @@ const spelled =
     return utf8(changed);
   };
 
-const words: Ways<string> = {
+const words: Variants<string> = {
   'spaces before units': spelled(/\b(\d+)(s|%)/g, '$1 $2'),
   'long units': spelled(/\b(\d+)s\b/g, '$1sec'),
   'units in capitals': spelled(/\b(\d+)s\b/g, '$1S'),
@@ -142,7 +142,10 @@ const words: Ways<string> = {
 };
 
 /** Returns one second of a tone, with the same amplitude in every format. */
-function tone(frequency: number, recipe: WavRecipe & { readonly write: (bytes: DataView, at: number, level: number) => void }): Uint8Array {
+function tone(
+  frequency: number,
+  recipe: WavOptions & { readonly write: (bytes: DataView, at: number, level: number) => void },
+): Uint8Array {
   const { rateHz = 8000, bits = 16, channels = 1, write } = recipe;
   const data = new DataView(new ArrayBuffer((rateHz * channels * bits) / 8));
   for (let n = 0; n < rateHz * channels; n++) {
@@ -150,13 +153,13 @@ function tone(frequency: number, recipe: WavRecipe & { readonly write: (bytes: D
   }
   return wav({ ...recipe, data: new Uint8Array(data.buffer) });
 }
-const whole16 = (view: DataView, at: number, level: number): void => view.setInt16(at, level * 32_767, true);
+const writeInt16 = (view: DataView, at: number, level: number): void => view.setInt16(at, level * 32_767, true);
 
-const speech: Ways<number> = {
+const speech: Variants<number> = {
   ...Object.fromEntries(
     [8000, 11_025, 16_000, 22_050, 44_100, 48_000, 96_000].map((rateHz) => [
       `${rateHz} Hz`,
-      (hz: number) => tone(hz, { rateHz, write: whole16 }),
+      (hz: number) => tone(hz, { rateHz, write: writeInt16 }),
     ]),
   ),
   '8 bits': (hz) => tone(hz, { bits: 8, write: (view, at, level) => view.setUint8(at, 128 + level * 127) }),
@@ -171,25 +174,24 @@ const speech: Ways<number> = {
   '32 bits': (hz) => tone(hz, { bits: 32, write: (view, at, level) => view.setInt32(at, level * 2_147_483_647, true) }),
   floats: (hz) => tone(hz, { code: 3, bits: 32, write: (view, at, level) => view.setFloat32(at, level, true) }),
   '64-bit floats': (hz) => tone(hz, { code: 3, bits: 64, write: (view, at, level) => view.setFloat64(at, level, true) }),
-  stereo: (hz) => tone(hz, { channels: 2, rateHz: 44_100, write: whole16 }),
-  'the extensible header': (hz) => tone(hz, { code: 0xfffe, write: whole16 }),
-  'a header without a data size': (hz) => tone(hz, { dataSize: 0, write: whole16 }),
-  'a leading LIST chunk': (hz) => tone(hz, { before: chunk('LIST', utf8('INFOISFT')), write: whole16 }),
+  stereo: (hz) => tone(hz, { channels: 2, rateHz: 44_100, write: writeInt16 }),
+  'the extensible header': (hz) => tone(hz, { code: 0xfffe, write: writeInt16 }),
+  'a header without a data size': (hz) => tone(hz, { dataSize: 0, write: writeInt16 }),
+  'a leading LIST chunk': (hz) => tone(hz, { before: chunk('LIST', utf8('INFOISFT')), write: writeInt16 }),
 };
 
 const NANOSECONDS = { magic: 0xa1b23c4d };
-const capture: Ways<readonly number[]> = {
-  pcap: (packets) => classic(call(packets)),
-  'pcap, big-endian': (packets) => classic(call(packets), { isLittle: false }),
-  'pcap in nanoseconds': (packets) => classic(call(packets, undefined, 1_000_000), NANOSECONDS),
-  pcapng: (packets) => nextGeneration(call(packets)),
-  'pcapng, big-endian, in nanoseconds': (packets) =>
-    nextGeneration(call(packets, undefined, 1_000_000), { isLittle: false, resolution: 9 }),
-  'pcap.gz': (packets) => gzipSync(classic(call(packets))),
-  'pcapng.gz': (packets) => gzipSync(nextGeneration(call(packets))),
+const capture: Variants<readonly number[]> = {
+  pcap: (packets) => buildPcap(call(packets)),
+  'pcap, big-endian': (packets) => buildPcap(call(packets), { isLittle: false }),
+  'pcap in nanoseconds': (packets) => buildPcap(call(packets, undefined, 1_000_000), NANOSECONDS),
+  pcapng: (packets) => buildPcapng(call(packets)),
+  'pcapng, big-endian, in nanoseconds': (packets) => buildPcapng(call(packets, undefined, 1_000_000), { isLittle: false, resolution: 9 }),
+  'pcap.gz': (packets) => gzipSync(buildPcap(call(packets))),
+  'pcapng.gz': (packets) => gzipSync(buildPcapng(call(packets))),
 };
 
-export const VARIANTS: { readonly [Nature in keyof Samples]: Ways<Samples[Nature]> } = {
+export const VARIANTS: { readonly [Nature in keyof Samples]: Variants<Samples[Nature]> } = {
   text,
   csv,
   workbook: workbooks,

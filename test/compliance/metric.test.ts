@@ -3,52 +3,52 @@
 // test/long/metric-sources.test.ts.
 
 import { describe, expect, it } from 'vitest';
-import { ANSWER_MIB_MAX } from '../../node/metrics/kit/ask.ts';
+import { RESPONSE_MIB_MAX } from '../../node/metrics/kit/ask.ts';
 import { beginReading } from '../../node/metrics/kit/reading.ts';
-import type { SourceReading } from '../../node/report/analysis/types.ts';
+import type { MetricSourceData } from '../../node/report/analysis/types.ts';
 import type { Window } from '../../node/report/stats-types.ts';
 import type { NodeSummary } from '../../node/report/summary-types.ts';
 import { loadMetricSources } from '../../node/runtime/metric-registry.ts';
 import {
   APIS,
   KEY,
-  type LabInit,
   nerdGraphRows,
-  openSourceLab,
+  openSourceHarness,
   pulledSources,
   RUN,
   SAMPLE_MS,
+  type SourceHarnessInit,
   sensuEvent,
   T0_MS,
 } from '../support/source-lab.ts';
 import { makeWindow } from '../support/windows.ts';
 
 const T0_S = T0_MS / 1000;
-const gapsOf = ({ missing }: SourceReading): string => missing.map(({ text }) => text).join('\n');
-const timesOf = ({ series }: SourceReading): number[] => [...new Set(series.flatMap(({ atMs }) => atMs))];
+const gapsOf = ({ missing }: MetricSourceData): string => missing.map(({ text }) => text).join('\n');
+const timesOf = ({ series }: MetricSourceData): number[] => [...new Set(series.flatMap(({ atMs }) => atMs))];
 
 describe.each(pulledSources)('the source $name', ({ name }) => {
   it("reports the host's data in run time, also with a configured clock offset", async () => {
-    const reading = await (await openSourceLab(name, { aheadMs: -90_000 })).pull({ clockAhead: -90_000 });
+    const reading = await (await openSourceHarness(name, { aheadMs: -90_000 })).pull({ clockAhead: -90_000 });
     expect(reading.missing).toEqual([]);
     expect(timesOf(reading)).toEqual([SAMPLE_MS]);
     for (const { tags } of reading.series) expect(Object.values(tags)).toContain('web-1');
   });
 
   it('reports that it has no data for another day', async () => {
-    const reading = await (await openSourceLab(name)).pull({ clockAhead: 86_400_000 });
+    const reading = await (await openSourceHarness(name)).pull({ clockAhead: 86_400_000 });
     expect(reading).toMatchObject({ series: [], markers: [], missing: [{ text: 'no data for the time range of the run' }] });
   });
 });
 
 describe.each(Object.keys(APIS))('the server of %s', (name) => {
   it('has its clock measured', async () => {
-    const reading = await (await openSourceLab(name, { aheadMs: 300_000 })).pull();
+    const reading = await (await openSourceHarness(name, { aheadMs: 300_000 })).pull();
     expect(timesOf(reading)).toEqual([SAMPLE_MS]);
     expect(gapsOf(reading)).toContain('its clock is 5m ahead');
   });
 
-  it.each<[string, Required<LabInit>['instead'], number]>([
+  it.each<[string, Required<SourceHarnessInit>['instead'], number]>([
     ['no response', (response) => response.destroy(), 1],
     ['rejected (HTTP 401): bad [secret]', (response) => response.writeHead(401).end(`{"message":"bad ${KEY}"}`), 1],
     ['rate-limited', (response) => response.writeHead(429).end(), 3],
@@ -56,13 +56,13 @@ describe.each(Object.keys(APIS))('the server of %s', (name) => {
     ['redirects', (response) => response.writeHead(307, { location: '/login' }).end(), 1],
     ['the response is not a valid', (response) => response.end('<html>'), 1],
   ])('reports the gap "%s"', async (words, instead, questions) => {
-    const lab = await openSourceLab(name, { instead });
+    const lab = await openSourceHarness(name, { instead });
     expect(gapsOf(await lab.pull())).toContain(words);
     expect(lab.asked).toHaveLength(questions);
   });
 
   it('is retried after the time in Retry-After', async () => {
-    const lab = await openSourceLab(name, {
+    const lab = await openSourceHarness(name, {
       instead: (response, count) => count === 2 && response.writeHead(429, { 'retry-after': '7' }).end(),
     });
     expect((await lab.pull()).missing).toEqual([]);
@@ -70,7 +70,7 @@ describe.each(Object.keys(APIS))('the server of %s', (name) => {
   });
 
   it('is abandoned at the deadline', async () => {
-    const lab = await openSourceLab(name, {
+    const lab = await openSourceHarness(name, {
       instead: (response, count): unknown => count === 2 && response.write('[', () => lab.endTime()),
     });
     expect(gapsOf(await lab.pull())).toMatch(/^too slow: did not finish within 1m.*$/);
@@ -92,7 +92,7 @@ it.each(windowSources)('the source $name gives the same result for windows in an
     const watcher = source.watch();
     for (const [node, window] of all) watcher.onWindow(node, window);
     const findings = beginReading(source.name, { fromMs: 5000, toMs: 8000 });
-    watcher.tell(findings, { nodes: [{ node: 'a', name: 'first' } as NodeSummary] });
+    watcher.emit(findings, { nodes: [{ node: 'a', name: 'first' } as NodeSummary] });
     return findings.end();
   });
   expect(timesOf(forth!)).toEqual([0, 1000, 2000]);
@@ -100,8 +100,8 @@ it.each(windowSources)('the source $name gives the same result for windows in an
 });
 
 it('a huge response fails only its own query', async () => {
-  const lab = await openSourceLab('prometheus', {
-    instead: (response, count) => count === 2 && response.end(Buffer.alloc(ANSWER_MIB_MAX * 2 ** 20 + 1)),
+  const lab = await openSourceHarness('prometheus', {
+    instead: (response, count) => count === 2 && response.end(Buffer.alloc(RESPONSE_MIB_MAX * 2 ** 20 + 1)),
   });
   const reading = await lab.pull();
   expect(gapsOf(reading)).toBe('the response is larger than 16 MiB: narrow the query; missing: host_cpu');
@@ -109,7 +109,7 @@ it('a huge response fails only its own query', async () => {
 });
 
 it("atop's fields become ratios and rates", async () => {
-  const lab = await openSourceLab('atop');
+  const lab = await openSourceHarness('atop');
   expect(Object.fromEntries((await lab.pull()).series.map(({ name, values }) => [name, values[0]]))).toEqual({
     host_cpu: 0.5,
     host_cpu_steal: 0.1,
@@ -126,7 +126,7 @@ it("atop's fields become ratios and rates", async () => {
 it('Sensu is read page by page, with status changes, timestamps in any unit, and a gap for expired history', async () => {
   const history = Array.from({ length: 21 }, (_, index) => ({ status: index < 10 ? 0 : 2, executed: T0_S + 40 + index }));
   const points = [1, 1e3, 1e6, 1e9].map((scale, value) => ({ name: 'queue', value, timestamp: (T0_S + 1 + value) * scale, tags: null }));
-  const lab = await openSourceLab('sensu', {
+  const lab = await openSourceHarness('sensu', {
     instead: (response, _count, { url }) =>
       url.searchParams.get('continue') === 'a+b'
         ? response.end(JSON.stringify([sensuEvent('web-2', [], points)]))
@@ -148,7 +148,7 @@ it.each([
   ['prometheus_text', '# TYPE disk_used gauge\ndisk_used{mount="/a b"} 7.5\n', 'disk_used', { mount: '/a b' }],
 ])('reads the metrics of a stored Sensu event in the format %s', async (format, output, name, tags) => {
   const check = { metadata: { name: 'disk' }, executed: T0_S + 1, output, output_metric_format: format };
-  const lab = await openSourceLab('sensu', {
+  const lab = await openSourceHarness('sensu', {
     instead: (response) => response.end(JSON.stringify([{ entity: { metadata: { name: 'db' } }, check }])),
   });
   expect((await lab.pull()).series).toEqual([{ name, unit: 'count', tags: { host: 'db', ...tags }, atMs: [1000], values: [7.5] }]);
@@ -162,7 +162,7 @@ it('New Relic returns deployments, percentiles and facets in at most 366 buckets
     'percentile.duration': { 50: 1, 99: 3 },
     max: null,
   };
-  const lab = await openSourceLab('newrelic', {
+  const lab = await openSourceHarness('newrelic', {
     instead: (response, count) => count === 3 && response.end(JSON.stringify(nerdGraphRows([row]))),
   });
   const query = `SELECT percentile(duration, 50, 99) FROM Transaction WHERE name = '" since' FACET appName, region`;
@@ -175,7 +175,9 @@ it('New Relic returns deployments, percentiles and facets in at most 366 buckets
 });
 
 it('names the query that Prometheus has no samples for, if it has the others', async () => {
-  const lab = await openSourceLab('prometheus', { instead: (response, count) => count === 2 && response.end('{"data":{"result":[]}}') });
+  const lab = await openSourceHarness('prometheus', {
+    instead: (response, count) => count === 2 && response.end('{"data":{"result":[]}}'),
+  });
   const reading = await lab.pull({ queries: [{ name: 'queue', query: 'queue', unit: 'count' }] });
   expect(gapsOf(reading)).toBe('no samples of queue during the run');
 });

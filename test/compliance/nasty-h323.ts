@@ -4,7 +4,7 @@
 import type { Socket } from 'node:net';
 import { monotonicNowMs, wallNowMs } from '../../node/adapters/clock.ts';
 import { createRng } from '../../node/base/rng.ts';
-import type { Pipe, Tcp } from '../../node/h323/types.ts';
+import type { Tcp, TcpStream } from '../../node/h323/types.ts';
 import type { UdpNetwork } from '../../node/media/udp.ts';
 import { createTimers } from '../../node/worker/timers.ts';
 
@@ -53,7 +53,7 @@ export async function answerH323(socket: Socket, first: Buffer, port: number): P
   });
   const close = () => stack.close().then(() => clock.close());
   if (socket.destroyed) return close();
-  const pipe: Pipe = {
+  const pipe: TcpStream = {
     localHost: () => host,
     queuedBytes: () => 0,
     write: (bytes) => void socket.write(bytes),

@@ -11,14 +11,14 @@ import { text as readText } from 'node:stream/consumers';
 import { WebSocketServer } from 'ws';
 import { openServerPeers, type ServerPeers } from '../support/webrtc-server.ts';
 import { answerH323, isH323 } from './nasty-h323.ts';
-import { sipAnswer } from './nasty-sip.ts';
+import { sipResponses } from './nasty-sip.ts';
 
-export const moods = ['well', 'silent', 'resetting', 'garbage', 'half'] as const;
-export type Mood = (typeof moods)[number];
+export const SERVER_MODES = ['well', 'silent', 'resetting', 'garbage', 'half'] as const;
+export type ServerMode = (typeof SERVER_MODES)[number];
 
-export interface NastyServer {
+export interface MisbehavingServer {
   readonly port: number;
-  mood: Mood;
+  mode: ServerMode;
   /** The number of connections and datagrams accepted since the start, and of connections that are open now. */
   readonly accepted: () => number;
   readonly open: () => number;
@@ -42,7 +42,7 @@ async function listenOnTcpAndUdp(server: ReturnType<typeof createServer>): Promi
   }
 }
 
-export async function startNastyServer(): Promise<NastyServer> {
+export async function startMisbehavingServer(): Promise<MisbehavingServer> {
   const sockets = new Set<Socket>();
   let accepted = 0;
   let peers: ServerPeers | undefined;
@@ -64,18 +64,18 @@ export async function startNastyServer(): Promise<NastyServer> {
     sockets.add(socket);
     socket.on('close', () => sockets.delete(socket));
     socket.on('error', () => {});
-    if (self.mood !== 'silent') socket.once('data', (data) => answer(self.mood, socket, data));
+    if (self.mode !== 'silent') socket.once('data', (data) => answer(self.mode, socket, data));
   });
-  const answer = (mood: Mood, socket: Socket, data: Buffer): void => {
-    if (mood === 'resetting') socket.resetAndDestroy();
-    else if (mood === 'garbage') socket.end(Buffer.from([0, 255, 10, 13, 10, 200, 201, 13, 10, 13, 10]));
-    else if (mood === 'half') socket.end('HTTP/1.1 200 OK\r\ncontent-length: 1000\r\n\r\nhalf');
+  const answer = (mode: ServerMode, socket: Socket, data: Buffer): void => {
+    if (mode === 'resetting') socket.resetAndDestroy();
+    else if (mode === 'garbage') socket.end(Buffer.from([0, 255, 10, 13, 10, 200, 201, 13, 10, 13, 10]));
+    else if (mode === 'half') socket.end('HTTP/1.1 200 OK\r\ncontent-length: 1000\r\n\r\nhalf');
     else if (isH323(data)) void answerH323(socket, data, self.port);
     else if (/^[A-Z]+ \S+ HTTP\//.test(data.toString('latin1'))) {
       http.emit('connection', socket);
       socket.unshift(data);
     } else if (/^[A-Z]+ \S+ SIP\//.test(data.toString('latin1'))) {
-      const answerSip = (text: Buffer): unknown => socket.write(sipAnswer(text.toString('latin1'), self.port));
+      const answerSip = (text: Buffer): unknown => socket.write(sipResponses(text.toString('latin1'), self.port));
       answerSip(data);
       socket.on('data', answerSip);
     } else {
@@ -86,12 +86,12 @@ export async function startNastyServer(): Promise<NastyServer> {
   const datagrams = await listenOnTcpAndUdp(server);
   datagrams.on('message', (bytes, from) => {
     accepted++;
-    if (self.mood === 'well') datagrams.send(bytes, from.port, from.address);
-    if (self.mood === 'garbage') datagrams.send(Buffer.from([0x80, 0, 255]), from.port, from.address);
+    if (self.mode === 'well') datagrams.send(bytes, from.port, from.address);
+    if (self.mode === 'garbage') datagrams.send(Buffer.from([0x80, 0, 255]), from.port, from.address);
   });
-  const self: NastyServer = {
+  const self: MisbehavingServer = {
     port: (server.address() as AddressInfo).port,
-    mood: 'well',
+    mode: 'well',
     accepted: () => accepted,
     open: () => sockets.size,
     async close() {

@@ -4,7 +4,7 @@
 const headerIn = (request: string, name: string): string => new RegExp(`^${name}:\\s*(.*)$`, 'im').exec(request)?.[1]?.trim() ?? '';
 
 /** Returns the responses to the requests in `text`. The SDP requests media at `port` on 127.0.0.1. */
-export function sipAnswer(text: string, port: number): string {
+export function sipResponses(text: string, port: number): string {
   const requests = text.split(/^(?=[A-Z]+ \S+ SIP\/2\.0\r\n)/m);
   return requests.map((request) => (request.startsWith('ACK ') ? '' : respond(request, port))).join('');
 }

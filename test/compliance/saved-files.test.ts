@@ -10,23 +10,24 @@ interface Saved {
   readonly bytes: Uint8Array;
 }
 
-function savedIn<Nature extends keyof Samples>(nature: Nature, { samples }: FileKind): Saved[] {
-  const sample = samples[nature];
+function savedIn<Nature extends keyof Samples>(contentType: Nature, { samples }: FileKind): Saved[] {
+  const sample = samples[contentType];
   if (sample === undefined) return [];
-  return Object.entries(VARIANTS[nature]).map(([how, save]) => ({ how, bytes: save(sample) }));
+  return Object.entries(VARIANTS[contentType]).map(([how, save]) => ({ how, bytes: save(sample) }));
 }
 
-const waysOf = (kind: FileKind): Saved[] => (Object.keys(VARIANTS) as (keyof Samples)[]).flatMap((nature) => savedIn(nature, kind));
+const variantsOf = (kind: FileKind): Saved[] =>
+  (Object.keys(VARIANTS) as (keyof Samples)[]).flatMap((contentType) => savedIn(contentType, kind));
 
 /** Returns the plain form: unmodified text, or the first variant of a binary format. */
 function plain(kind: FileKind): Uint8Array {
   const { text, csv } = kind.samples;
   if (text !== undefined) return Buffer.from(text);
-  return csv === undefined ? (waysOf(kind)[0] as Saved).bytes : Buffer.from(csvText(csv));
+  return csv === undefined ? (variantsOf(kind)[0] as Saved).bytes : Buffer.from(csvText(csv));
 }
 
 describe.each(FILE_KINDS)('$name', (kind) => {
-  it.each(waysOf(kind))('$how', async ({ how, bytes }) => {
+  it.each(variantsOf(kind))('$how', async ({ how, bytes }) => {
     const cause = kind.refused?.[how];
     if (cause === undefined) expect(await kind.read(bytes)).toEqual(await kind.read(plain(kind)));
     else await expect(async () => kind.read(bytes)).rejects.toThrow(cause);

@@ -7,15 +7,15 @@ import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { launchChromium } from '../support/chromium.ts';
-import { letOthersGoFirst } from '../support/courtesy.ts';
+import { lowerTestPriority } from '../support/courtesy.ts';
 import { needs } from '../support/parts.ts';
-import { chromiumPlayer, curlPlayer, type Player, quiltPlayer, type Step } from '../support/web-oracle/players.ts';
-import { type Recorder, type Seen, startRecorder } from '../support/web-oracle/server.ts';
+import { chromiumClient, curlClient, type JourneyAction, type JourneyClient, quiltClient } from '../support/web-oracle/players.ts';
+import { type RecordedWebRequest, type RecordingServer, startRecordingServer } from '../support/web-oracle/server.ts';
 
 const file = join(mkdtempSync(join(tmpdir(), 'quilt-oracle-')), 'a photo "é".png');
 writeFileSync(file, Buffer.from([137, 80, 78, 71, 13, 10, 26, 10, 0]));
 
-const journeys: Readonly<Record<string, readonly Step[]>> = {
+const journeys: Readonly<Record<string, readonly JourneyAction[]>> = {
   'logs in with a form': [
     { to: 'one/login', method: 'POST', form: { user: 'ann+test@example.com', password: 'pa ss&wörd=1', remember: ['yes', 'no'] } },
     { to: 'one/orders' },
@@ -97,7 +97,7 @@ interface Difference {
   readonly journeys?: readonly string[];
   readonly why: string;
   /** Normalizes both sides before the comparison. Without it, nothing is compared. */
-  readonly rest?: (seen: Seen) => Seen;
+  readonly rest?: (seen: RecordedWebRequest) => RecordedWebRequest;
 }
 
 const allowed: readonly Difference[] = [
@@ -137,7 +137,7 @@ const allowed: readonly Difference[] = [
   { from: 'curl', journeys: ['is redirected to unusual locations'], why: 'follows 300 and treats a backslash as an ordinary character' },
 ];
 
-function sortedCookies(seen: Seen): Seen {
+function sortedCookies(seen: RecordedWebRequest): RecordedWebRequest {
   return { ...seen, cookie: seen.cookie.split('; ').sort().join('; ') };
 }
 
@@ -145,14 +145,17 @@ function sortedCookies(seen: Seen): Seen {
  * Chromium sometimes opens another connection because the previous one is not free yet. The journey is therefore
  * repeated, and Chromium may match in any one attempt, or in its best reuse over all attempts.
  */
-const CHROMIUM_PLAYS_MAX = 10;
-const connectionsIn = (seen: readonly Seen[]): string => seen.map(({ connection }) => connection).join();
-const withFewest = (seen: readonly Seen[], before: readonly Seen[]): Seen[] =>
+const CHROMIUM_ATTEMPTS_MAX = 10;
+const connectionsIn = (seen: readonly RecordedWebRequest[]): string => seen.map(({ connection }) => connection).join();
+const withFewest = (seen: readonly RecordedWebRequest[], before: readonly RecordedWebRequest[]): RecordedWebRequest[] =>
   seen.map((each, index) => ({ ...each, connection: Math.min(each.connection, before[index]?.connection ?? Infinity) }));
 
-async function playLike(own: readonly Seen[], play: () => Promise<Seen[]>): Promise<Seen[]> {
-  let fewest: Seen[] = [];
-  for (let plays = 0; plays < CHROMIUM_PLAYS_MAX; plays++) {
+async function repeatUntilMatch(
+  own: readonly RecordedWebRequest[],
+  play: () => Promise<RecordedWebRequest[]>,
+): Promise<RecordedWebRequest[]> {
+  let fewest: RecordedWebRequest[] = [];
+  for (let attempts = 0; attempts < CHROMIUM_ATTEMPTS_MAX; attempts++) {
     const seen = await play();
     fewest = withFewest(seen, fewest);
     for (const each of [seen, fewest]) if (connectionsIn(each) === connectionsIn(own)) return each;
@@ -162,11 +165,11 @@ async function playLike(own: readonly Seen[], play: () => Promise<Seen[]>): Prom
 
 const need = needs('chromium', 'curl');
 describe.skipIf(need.isMissing)(need.title('the http type, Chromium and curl'), () => {
-  let recorder: Recorder;
+  let recorder: RecordingServer;
   let browser: Browser;
-  letOthersGoFirst();
+  lowerTestPriority();
   beforeAll(async () => {
-    recorder = await startRecorder();
+    recorder = await startRecordingServer();
     browser = await launchChromium();
   }, 60_000);
   afterAll(async () => {
@@ -174,19 +177,19 @@ describe.skipIf(need.isMissing)(need.title('the http type, Chromium and curl'), 
     recorder.close();
   });
 
-  const play = async (player: Player, steps: readonly Step[]): Promise<Seen[]> => {
+  const play = async (player: JourneyClient, steps: readonly JourneyAction[]): Promise<RecordedWebRequest[]> => {
     await player(steps, recorder);
     return recorder.take();
   };
 
   it.each(Object.entries(journeys))('a user who %s', async (journey, steps) => {
-    const own = await play(quiltPlayer, steps);
-    const chromium = await playLike(own, () => play(chromiumPlayer(browser), steps));
-    const others = { chromium, curl: await play(curlPlayer, steps) };
+    const own = await play(quiltClient, steps);
+    const chromium = await repeatUntilMatch(own, () => play(chromiumClient(browser), steps));
+    const others = { chromium, curl: await play(curlClient, steps) };
     for (const [name, seen] of Object.entries(others)) {
       const differences = allowed.filter(({ from, journeys: only = [journey] }) => from === name && only.includes(journey));
       if (differences.some(({ rest }) => rest === undefined)) continue;
-      const restOf = (all: readonly Seen[]): Seen[] =>
+      const restOf = (all: readonly RecordedWebRequest[]): RecordedWebRequest[] =>
         all.map((each) => differences.reduce((left, { rest }) => rest?.(left) ?? left, each));
       expect.soft(restOf(own), `as ${name} does`).toEqual(restOf(seen));
     }

@@ -2,7 +2,7 @@
 // --config test/vitest.config.ts test/golden/plan-view.test.ts -u
 
 import { expect, it } from 'vitest';
-import { type NodeShare, renderPlan } from '../../node/commands/parts/plan-view.ts';
+import { type NodeAllocation, renderPlan } from '../../node/commands/parts/plan-view.ts';
 import { targetsOf } from '../../node/plan/allowed-targets.ts';
 import { makePlan } from '../../node/plan/plan.ts';
 import { parsed } from '../support/scenarios.ts';
@@ -31,7 +31,7 @@ thresholds:
 policies: { onNodeLoss: { tolerate: 10% } }
 `);
 const plan = makePlan(scenario);
-const node = (name: string, more: Partial<NodeShare>): NodeShare => ({
+const node = (name: string, more: Partial<NodeAllocation>): NodeAllocation => ({
   node: name,
   shards: 18,
   endpointsMax: 158,

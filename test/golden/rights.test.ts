@@ -31,8 +31,8 @@ it('the permissions page matches what the providers declare', async () => {
   await expect(`${HEADER}\n${sections.join('\n')}`).toMatchFileSnapshot('../../docs/cloud-permissions.md');
 });
 
-function sectionOf({ name, summary, leastRights }: CloudType): string {
-  const text = leastRights?.() ?? '';
+function sectionOf({ name, summary, minimumPermissions }: CloudType): string {
+  const text = minimumPermissions?.() ?? '';
   const language = /^[{[]/.test(text) ? 'json' : 'yaml';
   return `## ${name}\n\n${summary}.\n\n\`\`\`${language}\n${text}\n\`\`\`\n`;
 }

@@ -6,13 +6,13 @@ import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { parseScenario } from '../../scenarios/parse.ts';
 import { renderProblems } from '../../scenarios/problems.ts';
-import { filesOf, plainKinds } from '../support/scenarios.ts';
+import { filesOf, mockEndpointKinds } from '../support/scenarios.ts';
 
 const read = (name: string): string => readFileSync(fileURLToPath(new URL(name, import.meta.url)), 'utf8');
 
 it('shows all problems of a file together, in file order, with line, key and hint', async () => {
   const result = parseScenario(read('scenario-problems.yaml'), 'broken.yaml', {
-    endpointTypes: plainKinds,
+    endpointTypes: mockEndpointKinds,
     variables: { tgt: 'x' },
     files: filesOf({ 'users.csv': 'name\nann\nbob\n' }),
   });
@@ -21,7 +21,7 @@ it('shows all problems of a file together, in file order, with line, key and hin
 });
 
 it('each problem has a code to search for', () => {
-  const result = parseScenario(read('scenario-problems.yaml'), 'broken.yaml', { endpointTypes: plainKinds });
+  const result = parseScenario(read('scenario-problems.yaml'), 'broken.yaml', { endpointTypes: mockEndpointKinds });
   const codes = result.ok ? [] : result.problems.map(({ code }) => code);
   expect(codes.length).toBeGreaterThan(30);
   expect(codes.every((code) => /^QUILT_[A-Z_]+$/.test(code))).toBe(true);

@@ -138,9 +138,9 @@ const STORIES: Record<string, () => Story> = {
 };
 
 describe('protocol stories', () => {
-  for (const [name, tell] of Object.entries(STORIES)) {
+  for (const [name, runStory] of Object.entries(STORIES)) {
     it(name, async () => {
-      const story = tell();
+      const story = runStory();
       expect(story.alive.size, 'every node has left in the end').toBe(0);
       await expect(`${story.lines.join('\n')}\n`).toMatchFileSnapshot(`./stories/${name}.txt`);
     });

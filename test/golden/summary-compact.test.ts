@@ -8,7 +8,7 @@ import type { RequestSummary, Summary, ThresholdResult } from '../../node/report
 import { renderSummary } from '../../tools/scoreboard/summary.ts';
 import { renderCompactSummary } from '../../tools/scoreboard/summary-compact.ts';
 import { displayWidth } from '../../tools/scoreboard/text.ts';
-import { playOf, summaryOf } from '../support/fault-run.ts';
+import { injectionOf, summaryOf } from '../support/fault-run.ts';
 import { sampleAggregate, sampleFacts } from '../support/sample-run.ts';
 
 const demo = JSON.parse(readFileSync(new URL('summary/demo-run.json', import.meta.url), 'utf8')) as Summary;
@@ -124,8 +124,8 @@ describe('the compact summary of a large run', () => {
   it('keeps every fault that was not healed, with its command', () => {
     const stuck = { state: 'stuck', healedSwarmMs: null, why: 'busy', commands: ['nft flush ruleset'] } as const;
     const plays = [
-      ...times(20, (index) => playOf(`ok-${index}`, 10, 12)),
-      ...times(8, (index) => playOf(`bad-${index}`, 30, 40, {}, stuck)),
+      ...times(20, (index) => injectionOf(`ok-${index}`, 10, 12)),
+      ...times(8, (index) => injectionOf(`bad-${index}`, 30, 40, {}, stuck)),
     ];
     const shown = text(summaryOf([], { plays }));
     expect(shown.match(/^ {4}bad-\d +00:30/gm)).toHaveLength(8);

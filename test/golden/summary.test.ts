@@ -3,12 +3,12 @@
 // after it is taken as its value, and the whole suite runs.
 
 import { describe, expect, it } from 'vitest';
-import { boardView } from '../../node/report/board-view.ts';
+import { dashboardView } from '../../node/report/board-view.ts';
 import { summarize } from '../../node/report/summary.ts';
-import { renderBoard } from '../../tools/scoreboard/board.ts';
+import { renderDashboard } from '../../tools/scoreboard/board.ts';
 import { createStyle } from '../../tools/scoreboard/style.ts';
 import { renderSummary } from '../../tools/scoreboard/summary.ts';
-import { sampleAggregate, sampleBoardFacts, sampleFacts } from '../support/sample-run.ts';
+import { sampleAggregate, sampleDashboardFacts, sampleFacts } from '../support/sample-run.ts';
 
 const passed = summarize(sampleAggregate(), sampleFacts());
 const stopped = summarize(
@@ -47,16 +47,16 @@ describe('the summary', () => {
 
 describe('the live view', () => {
   it.each([60, 80, 120])('at %i columns, in a healthy run and after a node is lost', async (columns) => {
-    const well = boardView(sampleAggregate(12), sampleBoardFacts());
-    const lost = boardView(
+    const well = dashboardView(sampleAggregate(12), sampleDashboardFacts());
+    const lost = dashboardView(
       sampleAggregate(22),
-      sampleBoardFacts({ elapsedMs: 22_000, nodesLive: 3, nodesLost: ['node-3'], note: 'load 110 %' }),
+      sampleDashboardFacts({ elapsedMs: 22_000, nodesLive: 3, nodesLost: ['node-3'], note: 'load 110 %' }),
     );
-    const forming = boardView(
+    const forming = dashboardView(
       sampleAggregate(0),
-      sampleBoardFacts({ phase: 'forming', elapsedMs: 1200, totalMs: null, nodesLive: 2, coordinator: null, term: 0, groups: [] }),
+      sampleDashboardFacts({ phase: 'forming', elapsedMs: 1200, totalMs: null, nodesLive: 2, coordinator: null, term: 0, groups: [] }),
     );
-    const lines = [forming, well, lost].flatMap((view) => [...renderBoard(view, { columns, rows: 24 }, createStyle(false)), '']);
+    const lines = [forming, well, lost].flatMap((view) => [...renderDashboard(view, { columns, rows: 24 }, createStyle(false)), '']);
     await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot(`summary/board-${columns}.txt`);
   });
 });

@@ -36,8 +36,8 @@ describe('wire version 2', () => {
         expect(decoded.ok && decoded.value.hash).toBe(hash);
       } else {
         const decoded = what === 'gossip' ? messageCodec.decodeGossip(raw) : messageCodec.decodeMessage(raw);
-        const said = what === 'gossip' ? gossips[type as keyof typeof gossips] : messages[type as keyof typeof messages];
-        expect(decoded, line).toEqual({ ok: true, value: { message: said, refusedEntries: 0 } });
+        const original = what === 'gossip' ? gossips[type as keyof typeof gossips] : messages[type as keyof typeof messages];
+        expect(decoded, line).toEqual({ ok: true, value: { message: original, rejectedEntries: 0 } });
       }
     }
   });

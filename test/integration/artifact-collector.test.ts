@@ -28,9 +28,9 @@ import { openSegment } from '../../node/artifacts/pack.ts';
 import { segmentKey } from '../../node/artifacts/rotation.ts';
 import type { ArtifactStore, StoreProblem } from '../../node/artifacts/store.ts';
 import { createRuntimeClock } from '../../node/runtime/runtime-clock.ts';
-import { given, never } from '../compliance/artifact-store.ts';
+import { neverAborted, unwrapResult } from '../compliance/artifact-store.ts';
 import { startFaultProxy } from '../support/fault-proxy.ts';
-import { openFauxqsLab } from '../support/store-labs.ts';
+import { openFauxqsHarness } from '../support/store-labs.ts';
 import { until } from '../support/until.ts';
 
 const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
@@ -60,14 +60,14 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
       node: 'n1',
       clock,
       random: () => 0,
-      packing: 'zstd',
+      compression: 'zstd',
       onProblem: (problem) => problems.push(problem),
       onNote: (note) => notes.push(note),
       ...changes,
       limits: { segmentBytes: MEBIBYTE, scanMs: 10, ageMsMax: 600_000, readBps: 1e12, ...changes.limits },
     });
   const manifest = async (roster = ['n1']): Promise<ArtifactManifest> =>
-    given(await writeManifest({ store, runId: 'run', roster, signal: never }));
+    unwrapResult(await writeManifest({ store, runId: 'run', roster, signal: neverAborted }));
   /** Returns the stored content of a source, decompressed and in segment order. */
   const stored = async (source: string, generation = 0): Promise<Buffer> => {
     const segments = (await manifest()).nodes.n1?.segments ?? [];
@@ -76,21 +76,21 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     const parts: Buffer[] = [];
     for (const { key } of own) {
       const path = join(root, 'back');
-      given(await store.getFile(`run/n1/${key}`, path, never));
+      unwrapResult(await store.getFile(`run/n1/${key}`, path, neverAborted));
       parts.push(key.endsWith('.gz') ? gunzipSync(readFileSync(path)) : zstdDecompressSync(readFileSync(path)));
     }
     return Buffer.concat(parts);
   };
   const finish = async (collector: ArtifactCollector): Promise<void> => {
-    const end = await collector.finish(never);
-    expect(end.left).toEqual([]);
-    expect(end.isWhole).toBe(true);
+    const end = await collector.finish(neverAborted);
+    expect(end.remaining).toEqual([]);
+    expect(end.isComplete).toBe(true);
     expect(end.counters.waitingBytes).toBe(0);
   };
   const log = (sizeBytes: number): Buffer => Buffer.from(randomBytes(sizeBytes / 2).toString('hex'));
 
-  it.each(['zstd', 'gzip'] as const)('are uploaded while they grow, and the rest at the end (%s)', async (packing) => {
-    const collector = await start({ packing });
+  it.each(['zstd', 'gzip'] as const)('are uploaded while they grow, and the rest at the end (%s)', async (compression) => {
+    const collector = await start({ compression });
     const first = log(2 * MEBIBYTE + 1000);
     writeFileSync(join(folder, 'node.log'), first);
     await until('the full segments are confirmed', () => collector.counters().confirmedFiles >= 2);
@@ -241,15 +241,15 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     await until('an upload was denied', () => problems.length > 0);
     enough.abort();
     const end = await ending;
-    expect(end.isWhole).toBe(false);
-    expect(end.left.some(({ path }) => existsSync(path))).toBe(true);
+    expect(end.isComplete).toBe(false);
+    expect(end.remaining.some(({ path }) => existsSync(path))).toBe(true);
     expect((await manifest()).gaps.map(({ kind }) => kind)).toEqual(['no-list']);
     await finish(await start());
     expect((await stored('node.log')).equals(bytes)).toBe(true);
   });
 
   it('reach an S3 store that first fails, cuts connections and corrupts data', async () => {
-    const lab = await openFauxqsLab();
+    const lab = await openFauxqsHarness();
     const proxy = await startFaultProxy(lab.url);
     const faults = [
       { kind: 'answer', status: 503 },

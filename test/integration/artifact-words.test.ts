@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
-import { type ArtifactFlags, artifactWords, asUsedHere } from '../../node/commands/parts/artifact-store.ts';
+import { type ArtifactFlags, artifactArgs, resolveArtifactFlags } from '../../node/commands/parts/artifact-store.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-words-'));
 const config = join(folder, 'config');
@@ -13,25 +13,30 @@ writeFileSync(config, '[default]\nregion = eu-west-1\n[profile load]\nregion = e
 afterAll(() => rmSync(folder, { recursive: true }));
 afterEach(() => vi.unstubAllEnvs());
 
-const words = async (flags: Partial<ArtifactFlags>, environment: Readonly<Record<string, string>>): Promise<string> => {
+const flagsText = async (flags: Partial<ArtifactFlags>, environment: Readonly<Record<string, string>>): Promise<string> => {
   const clean = { AWS_REGION: undefined, AWS_DEFAULT_REGION: undefined, AWS_PROFILE: undefined, AWS_ENDPOINT_URL: undefined };
   const files = { AWS_CONFIG_FILE: join(folder, 'none'), AWS_SHARED_CREDENTIALS_FILE: join(folder, 'none') };
   for (const [name, value] of Object.entries({ ...clean, ...files, ...environment })) vi.stubEnv(name, value);
-  return artifactWords(await asUsedHere({ artifactsEvery: 1000, ...flags })).join(' ');
+  return artifactArgs(await resolveArtifactFlags({ artifactsEvery: 1000, ...flags })).join(' ');
 };
 const bucket = { artifacts: 's3://bucket/runs' };
-const told = '--artifacts s3://bucket/runs --artifacts-every 1000ms';
+const commonFlags = '--artifacts s3://bucket/runs --artifacts-every 1000ms';
 
 it.each<[string, Partial<ArtifactFlags>, Record<string, string>, string]>([
-  ['a flag', { ...bucket, artifactsRegion: 'us-west-2' }, { AWS_DEFAULT_REGION: 'eu-west-2' }, `${told} --artifacts-region us-west-2`],
-  ['the environment', bucket, { AWS_DEFAULT_REGION: 'eu-west-2' }, `${told} --artifacts-region eu-west-2`],
-  ['a profile', bucket, { AWS_PROFILE: 'load', AWS_CONFIG_FILE: config }, `${told} --artifacts-region eu-west-3`],
-  ['the defaults', bucket, {}, `${told} --artifacts-region us-east-1`],
+  [
+    'a flag',
+    { ...bucket, artifactsRegion: 'us-west-2' },
+    { AWS_DEFAULT_REGION: 'eu-west-2' },
+    `${commonFlags} --artifacts-region us-west-2`,
+  ],
+  ['the environment', bucket, { AWS_DEFAULT_REGION: 'eu-west-2' }, `${commonFlags} --artifacts-region eu-west-2`],
+  ['a profile', bucket, { AWS_PROFILE: 'load', AWS_CONFIG_FILE: config }, `${commonFlags} --artifacts-region eu-west-3`],
+  ['the defaults', bucket, {}, `${commonFlags} --artifacts-region us-east-1`],
   [
     'an endpoint for all services',
     bucket,
     { AWS_ENDPOINT_URL: 'http://s3.example.org' },
-    `${told} --artifacts-endpoint http://s3.example.org --artifacts-region us-east-1`,
+    `${commonFlags} --artifacts-endpoint http://s3.example.org --artifacts-region us-east-1`,
   ],
   [
     'a folder, which has no region',
@@ -40,5 +45,5 @@ it.each<[string, Partial<ArtifactFlags>, Record<string, string>, string]>([
     '--artifacts dir:/evidence --artifacts-every 1000ms',
   ],
 ])('takes the settings from %s', async (_title, flags, environment, expected) => {
-  expect(await words(flags, environment)).toBe(expected);
+  expect(await flagsText(flags, environment)).toBe(expected);
 });

@@ -9,19 +9,19 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ArtifactManifest } from '../../node/artifacts/manifest.ts';
 import type { ArtifactStore } from '../../node/artifacts/store.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { given, never } from '../compliance/artifact-store.ts';
+import { neverAborted, unwrapResult } from '../compliance/artifact-store.ts';
 import { startFaultProxy } from '../support/fault-proxy.ts';
 import { long } from '../support/parts.ts';
-import { openFauxqsLab, type S3Lab } from '../support/store-labs.ts';
-import { createSwarmKit, nodeFolder, PATIENCE_MS, type Ran, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
+import { openFauxqsHarness, type S3Harness } from '../support/store-labs.ts';
+import { createSwarmHarness, nodeFolder, PATIENCE_MS, type StartedCommand, type SwarmHarness, seedFolder } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 import { expectLoadMissing, expectPassed } from '../support/verdicts.ts';
 
-let kit: SwarmKit;
-let lab: S3Lab;
+let kit: SwarmHarness;
+let lab: S3Harness;
 beforeAll(async () => {
-  kit = await createSwarmKit({ hasOwnProgram: true });
-  lab = await openFauxqsLab();
+  kit = await createSwarmHarness({ hasOwnProgram: true });
+  lab = await openFauxqsHarness();
   Object.assign(kit.environment, { AWS_ENDPOINT_URL_S3: lab.url, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 'secret' });
   kit.scenario('kept', { holdS: 3 });
   mkdirSync(join(kit.folder, 'runs'));
@@ -32,7 +32,7 @@ afterAll(async () => {
 });
 
 const idOf = (summary: Summary, name: string): string => summary.nodes.find((node) => node.name === name)?.node ?? '';
-const summaryOf = (ran: Ran): Summary => JSON.parse(ran.out()) as Summary;
+const summaryOf = (ran: StartedCommand): Summary => JSON.parse(ran.out()) as Summary;
 const manifestOf = (store: string): ArtifactManifest => {
   const [run = ''] = readdirSync(store).filter((name) => !name.startsWith('.'));
   return JSON.parse(readFileSync(join(store, run, 'artifacts.json'), 'utf8')) as ArtifactManifest;
@@ -113,7 +113,7 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     const seed = kit.start('seed', '--expect-nodes', '2', '--data', data('seed'), '--scenario', scenario, '--json', ...flags, ...more);
     await until('the ticket is printed', () => seed.out().includes('\n'), PATIENCE_MS);
     const ticket = seed.out().split('\n')[0] ?? '';
-    const joinAs = (part: string): Ran =>
+    const joinAs = (part: string): StartedCommand =>
       kit.start('join', ticket, '--data', data(part), '--label', `name=${part}`, '--cores', '0.5', ...flags);
     const joined = [joinAs('n1'), joinAs('n2')];
     const status = await kit.untilStatus(
@@ -200,7 +200,7 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     const summary = summaryOf(ran);
     expect(summary.artifacts).toMatchObject({ store: address, gaps: [], problem: null });
     const store: ArtifactStore = lab.open();
-    const keys = given(await store.list(`${summary.run.runId}/`, '', never)).items.map(({ key }) => key);
+    const keys = unwrapResult(await store.list(`${summary.run.runId}/`, '', neverAborted)).items.map(({ key }) => key);
     expect(keys).toContain(`${summary.run.runId}/artifacts.json`);
     // The file count excludes the file lists and the manifest.
     expect(keys).toHaveLength((summary.artifacts?.files ?? 0) + 3 + 1);

@@ -2,22 +2,22 @@
 // are included in every launch request, and missing resources are reported before anything is provisioned.
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { LaunchOrder } from '../../bootstrap/cloud.ts';
+import type { CloudLaunchRequest } from '../../bootstrap/cloud.ts';
 import { createAwsCloud } from '../../bootstrap/clouds/aws/index.ts';
 import { subnetIdsFrom } from '../../bootstrap/clouds/aws/network.ts';
-import { extrasFrom, type OperatorExtras } from '../../bootstrap/clouds/aws/operator-extras.ts';
+import { type AwsLaunchSettings, readLaunchSettings } from '../../bootstrap/clouds/aws/operator-extras.ts';
 import { KEY_ID } from '../support/clouds/ec2.ts';
-import { smallClient } from '../support/clouds/ec2-client.ts';
-import { componentsOf, type Ec2Lab, LAB_REGION, LAB_TYPE, openEc2Lab } from '../support/clouds/ec2-lab.ts';
+import { minimalEc2Client } from '../support/clouds/ec2-client.ts';
+import { componentsOf, type Ec2Harness, LAB_REGION, LAB_TYPE, openEc2Harness } from '../support/clouds/ec2-lab.ts';
 
-let lab: Ec2Lab;
+let lab: Ec2Harness;
 beforeEach(async () => {
-  lab = await openEc2Lab('small');
+  lab = await openEc2Harness('small');
 });
 afterEach(() => lab.close());
 
 const never = new AbortController().signal;
-const order: LaunchOrder = {
+const order: CloudLaunchRequest = {
   runId: 'run1',
   orderId: 'aws-0',
   expiresWallMs: 1_900_000_000_000,
@@ -33,10 +33,10 @@ const order: LaunchOrder = {
   wallMsMax: 600_000,
 };
 
-const openWith = (extras: OperatorExtras, subnetIds: readonly string[] = []) =>
+const openWith = (extras: AwsLaunchSettings, subnetIds: readonly string[] = []) =>
   createAwsCloud({
     ...componentsOf(lab.fake),
-    sendTo: (region) => smallClient({ url: lab.fake.url, region, keyId: KEY_ID }),
+    sendTo: (region) => minimalEc2Client({ url: lab.fake.url, region, keyId: KEY_ID }),
     extras,
     subnetIds,
   });
@@ -44,15 +44,15 @@ const environment = (values: Readonly<Record<string, string>>) => (name: string)
 
 it('applies the options to every instance and lists them in the plan', async () => {
   const values = { QUILT_AWS_KEY_NAME: 'mine', QUILT_AWS_INSTANCE_PROFILE: 'quilt-evidence', QUILT_AWS_LAUNCH_TEMPLATE: 'ours:3' };
-  const extras = extrasFrom(environment(values));
+  const extras = readLaunchSettings(environment(values));
   if ('code' in extras) throw new Error(extras.message);
   const cloud = openWith(extras);
   expect(await cloud.validate(order)).toEqual([]);
   expect(cloud.plan(order).notes).toEqual(
     expect.arrayContaining(['key pair mine', 'instance profile quilt-evidence', 'launch template ours, version 3']),
   );
-  const { instances, refusals } = await cloud.launch(order, never);
-  expect(refusals).toEqual([]);
+  const { instances, errors } = await cloud.launch(order, never);
+  expect(errors).toEqual([]);
   expect(instances.length).toBe(2);
   for (const { request } of lab.account.alive())
     expect(request).toMatchObject({
@@ -72,7 +72,7 @@ it('applies custom tags to all resources and allows SSH from the given addresses
   });
   const reserved = { ...order, address: 'reserved' as const };
   expect(await cloud.validate(reserved)).toEqual([]);
-  expect((await cloud.launch(reserved, never)).refusals).toEqual([]);
+  expect((await cloud.launch(reserved, never)).errors).toEqual([]);
   const { addresses, groups } = lab.account;
   const things = [...lab.account.alive(), ...addresses.values(), ...groups.values()];
   expect(things.map(({ tags }) => `${tags.get('CostCenter')} ${tags.get('Name')} ${tags.get('quilt-run')}`)).toEqual(
@@ -129,13 +129,13 @@ it.each([
   [{ QUILT_AWS_SSH_FROM: '203.0.113.0/33' }, { code: 'QUILT_AWS_ORDER', message: 'invalid QUILT_AWS_SSH_FROM' }],
   [{ QUILT_AWS_KEY_NAME: '\n' }, { code: 'QUILT_AWS_ORDER', message: 'invalid QUILT_AWS_KEY_NAME' }],
 ])('parses the options from %j', (values, expected) => {
-  const extras = extrasFrom(environment(values));
+  const extras = readLaunchSettings(environment(values));
   if ('code' in extras) expect(extras).toMatchObject(expected);
   else expect(extras).toEqual(expected);
 });
 
 describe('the IAM role for S3 uploads', () => {
-  it.each<[string, OperatorExtras, boolean]>([
+  it.each<[string, AwsLaunchSettings, boolean]>([
     ['is missing without an instance profile or launch template', { KeyName: 'mine' }, false],
     ['is taken from the instance profile', { IamInstanceProfile: { Name: 'quilt-evidence' } }, true],
     ['is missing if the launch template has none', { LaunchTemplate: { LaunchTemplateName: 'ours', Version: '$Default' } }, false],
@@ -175,14 +175,14 @@ describe('an account without a default VPC', () => {
     lab.account.capacity.set(`on-demand/${LAB_TYPE}/${LAB_REGION}a`, 1);
     // Two launch requests of one run create its security group concurrently.
     const launched = await Promise.all([cloud.launch(order, never), cloud.launch({ ...order, orderId: 'aws-1' }, never)]);
-    expect(launched.flatMap(({ refusals }) => refusals)).toEqual([]);
+    expect(launched.flatMap(({ errors }) => errors)).toEqual([]);
     expect(lab.account.alive().map(({ zone }) => zone.at(-1))).toEqual(['a', 'b', 'b', 'b']);
     expect([...lab.account.groups.values()].map(({ vpc }) => vpc)).toEqual(['vpc-2']);
     for (const { instances } of launched) await cloud.terminate({ region: LAB_REGION, runId: 'run1' }, instances.map(({ id }) => id)); // biome-ignore format: one line
     expect(lab.account.leftovers()).toEqual([]);
   });
 
-  it.each<[string, readonly string[], Partial<LaunchOrder>, string]>([
+  it.each<[string, readonly string[], Partial<CloudLaunchRequest>, string]>([
     ['in another region', ['subnet-0000000f'], {}, `aws ${LAB_REGION} has none of subnet-0000000f`],
     ['in different VPCs', [ONE, OTHER], {}, 'different VPCs: vpc-2, vpc-3'],
     ['outside the requested zones', [ONE], { zones: [`${LAB_REGION}b`] }, `names no subnet in ${LAB_REGION}b`],

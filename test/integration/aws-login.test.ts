@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { cloudType } from '../../bootstrap/clouds/aws/index.ts';
 import { type FakeEc2, KEY_ID, startFakeEc2 } from '../support/clouds/ec2.ts';
-import { componentsOf, hasLibrary, LAB_REGION } from '../support/clouds/ec2-lab.ts';
+import { componentsOf, hasAwsSdk, LAB_REGION } from '../support/clouds/ec2-lab.ts';
 
 const filter = { region: LAB_REGION, runId: null };
 let fake: FakeEc2;
@@ -32,16 +32,16 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-function open(profile: string, askLine?: (question: string) => Promise<string | null>) {
+function open(profile: string, prompt?: (question: string) => Promise<string | null>) {
   vi.stubEnv('AWS_PROFILE', profile);
   const components = componentsOf(fake);
   const ownKeys = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
   const environment = (name: string) =>
     name === 'AWS_PROFILE' ? profile : ownKeys.includes(name) ? undefined : components.environment(name);
-  return cloudType.create({ ...components, environment, ...(askLine === undefined ? {} : { askLine }) });
+  return cloudType.create({ ...components, environment, ...(prompt === undefined ? {} : { prompt }) });
 }
 
-describe.skipIf(!hasLibrary)('credentials in a file', () => {
+describe.skipIf(!hasAwsSdk)('credentials in a file', () => {
   it('are reloaded when EC2 rejects the old ones', async () => {
     write(`[renewed]\n${keys('AKIDOLD')}`);
     const cloud = await open('renewed');

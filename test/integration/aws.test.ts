@@ -3,10 +3,18 @@
 // suites shared by all providers are in test/compliance/cloud-aws.test.ts.
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type LaunchOrder, type LaunchOutcome, MARKS } from '../../bootstrap/cloud.ts';
+import { type CloudLaunchRequest, type LaunchOutcome, TAG_KEYS } from '../../bootstrap/cloud.ts';
 import { permissionRows, renderPolicy } from '../../bootstrap/clouds/aws/permissions.ts';
 import { metadataOf } from '../support/clouds/ec2-actions.ts';
-import { type Client, type Ec2Lab, hasLibrary, LAB_REGION, LAB_TYPE, openCloud, openEc2Lab } from '../support/clouds/ec2-lab.ts';
+import {
+  type Ec2ClientKind,
+  type Ec2Harness,
+  hasAwsSdk,
+  LAB_REGION,
+  LAB_TYPE,
+  openCloud,
+  openEc2Harness,
+} from '../support/clouds/ec2-lab.ts';
 
 const never = new AbortController().signal;
 const ZONES = ['a', 'b', 'c'].map((letter) => LAB_REGION + letter);
@@ -14,7 +22,7 @@ const [ZONE_A, ZONE_B] = ZONES as [string, string, string];
 const IMAGE = 'ami-0123456789abcdef0';
 const filter = { region: LAB_REGION, runId: 'run1' };
 
-const orderWith = (changes: Partial<LaunchOrder> = {}): LaunchOrder => ({
+const orderWith = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
   runId: 'run1',
   orderId: 'aws-0',
   expiresWallMs: 1_900_000_000_000,
@@ -31,15 +39,15 @@ const orderWith = (changes: Partial<LaunchOrder> = {}): LaunchOrder => ({
   ...changes,
 });
 
-const clients: readonly Client[] = hasLibrary ? ['small', 'library'] : ['small'];
+const clients: readonly Ec2ClientKind[] = hasAwsSdk ? ['small', 'library'] : ['small'];
 
 describe.each(clients)('EC2 through the %s client', (client) => {
-  let lab: Ec2Lab;
+  let lab: Ec2Harness;
   beforeEach(async () => {
-    lab = await openEc2Lab(client);
+    lab = await openEc2Harness(client);
   });
   afterEach(() => lab.close());
-  const launch = (changes: Partial<LaunchOrder> = {}): Promise<LaunchOutcome> => lab.cloud.launch(orderWith(changes), never);
+  const launch = (changes: Partial<CloudLaunchRequest> = {}): Promise<LaunchOutcome> => lab.cloud.launch(orderWith(changes), never);
   const allow = (market: string, type: string, zone: string, machines: number): unknown =>
     lab.account.capacity.set(`${market}/${type}/${zone}`, machines);
   const calls = (action: string): number => lab.fake.log.filter((each) => each === action).length;
@@ -48,8 +56,8 @@ describe.each(clients)('EC2 through the %s client', (client) => {
     it('tries the next zone, then the next instance type, when capacity is short', async () => {
       allow('on-demand', LAB_TYPE, ZONE_A, 1);
       allow('on-demand', LAB_TYPE, ZONE_B, 0);
-      const { instances, refusals } = await launch({ zones: [ZONE_A, ZONE_B], machineTypes: [LAB_TYPE, 'c7i.xlarge'] });
-      expect(refusals).toEqual([]);
+      const { instances, errors } = await launch({ zones: [ZONE_A, ZONE_B], machineTypes: [LAB_TYPE, 'c7i.xlarge'] });
+      expect(errors).toEqual([]);
       expect(instances.map(({ machineType, zone }) => [machineType, zone])).toEqual([
         [LAB_TYPE, ZONE_A],
         ['c7i.xlarge', ZONE_A],
@@ -65,17 +73,17 @@ describe.each(clients)('EC2 through the %s client', (client) => {
 
     it('tries only the zones that the operator allowed', async () => {
       for (const zone of ZONES) allow('on-demand', LAB_TYPE, zone, 0);
-      const { instances, refusals } = await launch({ zones: [ZONE_A] });
+      const { instances, errors } = await launch({ zones: [ZONE_A] });
       expect(instances).toEqual([]);
-      expect(refusals).toMatchObject([{ cause: 'capacity', code: 'QUILT_AWS_CAPACITY' }]);
+      expect(errors).toMatchObject([{ cause: 'capacity', code: 'QUILT_AWS_CAPACITY' }]);
       expect(calls('RunInstances')).toBe(1);
     });
 
     it('does not try other zones for an instance type that exceeds its quota', async () => {
       lab.account.limits.cores = 2;
-      const { instances, refusals } = await launch({ zones: ZONES });
+      const { instances, errors } = await launch({ zones: ZONES });
       expect(instances).toEqual([]);
-      expect(refusals).toMatchObject([{ cause: 'quota', code: 'QUILT_AWS_QUOTA' }]);
+      expect(errors).toMatchObject([{ cause: 'quota', code: 'QUILT_AWS_QUOTA' }]);
       expect(calls('RunInstances')).toBe(1);
     });
 
@@ -86,9 +94,9 @@ describe.each(clients)('EC2 through the %s client', (client) => {
 
     it('stops on an error that does not depend on the zone', async () => {
       lab.fake.denied.add('ec2:RunInstances');
-      const { instances, refusals } = await launch({ zones: ZONES, markets: ['spot', 'on-demand'] });
+      const { instances, errors } = await launch({ zones: ZONES, markets: ['spot', 'on-demand'] });
       expect(instances).toEqual([]);
-      expect(refusals).toMatchObject([{ cause: 'permission', hint: expect.stringContaining('policy') }]);
+      expect(errors).toMatchObject([{ cause: 'permission', hint: expect.stringContaining('policy') }]);
       expect(calls('RunInstances')).toBe(1);
     });
 
@@ -102,7 +110,7 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       await lab.cloud.terminate(filter, [one, two]);
       lab.account.capacity.clear();
       const second = await lab.cloud.launch(order, never);
-      expect(second.refusals).toEqual([]);
+      expect(second.errors).toEqual([]);
       expect(lab.account.alive().length).toBe(25);
     });
   });
@@ -121,14 +129,14 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       const { instances } = await launch({ count: 30 });
       // EC2 forgets one instance between the list call and the terminate call.
       lab.atCall(2, () => lab.account.instances.delete(instances[3]?.id ?? ''));
-      const { ended, refusals } = await lab.cloud.terminate(
+      const { terminated, errors } = await lab.cloud.terminate(
         filter,
         instances.map(({ id }) => id),
       );
-      expect(refusals).toMatchObject([{ cause: 'not-found' }]);
-      expect(ended.length).toBe(29);
+      expect(errors).toMatchObject([{ cause: 'not-found' }]);
+      expect(terminated.length).toBe(29);
       expect(calls('TerminateInstances')).toBe(2);
-      expect((await lab.cloud.terminate(filter, ended)).refusals).toEqual([]);
+      expect((await lab.cloud.terminate(filter, terminated)).errors).toEqual([]);
       expect(lab.account.leftovers()).toEqual([]);
     });
   });
@@ -153,7 +161,11 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       const [group] = lab.account.groups.values();
       const [address] = lab.account.addresses.values();
       for (const tags of [instance?.tags, group?.tags, address?.tags])
-        expect([tags?.get(MARKS.run), tags?.get(MARKS.order), tags?.get(MARKS.expires)]).toEqual(['run1', 'aws-0', '1900000000000']);
+        expect([tags?.get(TAG_KEYS.run), tags?.get(TAG_KEYS.order), tags?.get(TAG_KEYS.expires)]).toEqual([
+          'run1',
+          'aws-0',
+          '1900000000000',
+        ]);
       expect(Buffer.from(String(instance?.request.UserData), 'base64').toString()).toBe('#cloud-config\n');
     });
 
@@ -186,7 +198,7 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       await lab.cloud.terminate(filter, [instances[0]?.id ?? '']);
       // Only an address that is still associated needs to be disassociated.
       for (const address of lab.account.addresses.values()) address.association ??= { id: 'eipassoc-1', instanceId: 'i-gone' };
-      const tags = new Map([[MARKS.run, 'run1']]);
+      const tags = new Map([[TAG_KEYS.run, 'run1']]);
       lab.account.volumes.set('vol-1', { id: 'vol-1', instanceId: 'i-gone', tags });
       await lab.cloud.terminate(filter, instances.map(({ id }) => id)); // biome-ignore format: one line
       await lab.cloud.check(LAB_REGION);
@@ -206,8 +218,8 @@ describe.each(clients)('EC2 through the %s client', (client) => {
 
     it('gives up with the reason under permanent throttling', async () => {
       lab.fake.faults.push({ action: 'RunInstances', times: 1000, code: 'RequestLimitExceeded', status: 503 });
-      const { refusals } = await launch();
-      expect(refusals).toMatchObject([{ cause: 'throttled', hint: expect.any(String) }]);
+      const { errors } = await launch();
+      expect(errors).toMatchObject([{ cause: 'throttled', hint: expect.any(String) }]);
       expect(calls('RunInstances')).toBe(8);
     });
 
@@ -229,8 +241,8 @@ describe.each(clients)('EC2 through the %s client', (client) => {
 
     it('finds and uses an allocated address after a lost response', async () => {
       lab.fake.faults.push({ action: 'AllocateAddress', times: 1, code: 'drop', when: 'after' });
-      const { instances, refusals } = await launch({ address: 'reserved' });
-      expect([instances.length, refusals.length]).toEqual([3, 0]);
+      const { instances, errors } = await launch({ address: 'reserved' });
+      expect([instances.length, errors.length]).toEqual([3, 0]);
       expect([lab.account.addresses.size, new Set(instances.map(({ publicAddress }) => publicAddress)).size]).toEqual([3, 3]);
     });
 
@@ -243,24 +255,24 @@ describe.each(clients)('EC2 through the %s client', (client) => {
     });
 
     it('reports the reason when instances terminate immediately', async () => {
-      lab.account.stillborn = 'Client.VolumeLimitExceeded';
-      const { instances, refusals } = await launch();
+      lab.account.launchFailureReason = 'Client.VolumeLimitExceeded';
+      const { instances, errors } = await launch();
       expect(instances).toEqual([]);
-      expect(refusals).toContainEqual(expect.objectContaining({ cause: 'quota', message: expect.stringContaining('VolumeLimitExceeded') }));
+      expect(errors).toContainEqual(expect.objectContaining({ cause: 'quota', message: expect.stringContaining('VolumeLimitExceeded') }));
     });
 
     it('rejects a different request with the same client tokens', async () => {
       await launch();
       for (const instance of lab.account.alive().slice(1)) lab.account.end(instance);
-      const { refusals } = await launch({ userData: '#cloud-config\nruncmd: []\n' });
-      expect(refusals).toMatchObject([{ cause: 'invalid', message: expect.stringContaining('IdempotentParameterMismatch') }]);
+      const { errors } = await launch({ userData: '#cloud-config\nruncmd: []\n' });
+      expect(errors).toMatchObject([{ cause: 'invalid', message: expect.stringContaining('IdempotentParameterMismatch') }]);
     });
 
     it('does not relaunch a request whose instances were terminated', async () => {
       const { instances } = await launch();
       await lab.cloud.terminate(filter, instances.map(({ id }) => id)); // biome-ignore format: one line
-      const { refusals } = await launch();
-      expect(refusals).toMatchObject([{ cause: 'invalid' }]);
+      const { errors } = await launch();
+      expect(errors).toMatchObject([{ cause: 'invalid' }]);
       expect(lab.account.alive()).toEqual([]);
     });
 
@@ -273,16 +285,16 @@ describe.each(clients)('EC2 through the %s client', (client) => {
         madeMs: 0,
         permissions: [],
       });
-      const { instances, refusals } = await launch();
+      const { instances, errors } = await launch();
       expect(instances).toEqual([]);
-      expect(refusals).toMatchObject([{ hint: expect.stringContaining('quilt-run1') }]);
+      expect(errors).toMatchObject([{ hint: expect.stringContaining('quilt-run1') }]);
       await lab.cloud.terminate(filter, []);
       expect(lab.account.leftovers()).toEqual(['sg-00000001']);
     });
   });
 
   describe('validation before launch', () => {
-    it.each<[string, Partial<LaunchOrder>, string, string]>([
+    it.each<[string, Partial<CloudLaunchRequest>, string, string]>([
       ['an invalid region', { region: 'europe' }, 'not-found', 'us-east-1'],
       ['an invalid zone', { zones: [`${LAB_REGION}z`] }, 'not-found', LAB_REGION],
       ['an instance type that the zones do not offer', { zones: [`${LAB_REGION}c`], machineTypes: ['c7i.xlarge'] }, 'not-found', ZONE_A],

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
-import { type BootLab, type Machine, openBootLab } from '../../tools/lab/boot/machines.ts';
+import { type BootLab, type LabMachine, openBootLab } from '../../tools/lab/boot/machines.ts';
 import { BOOTED_REGION, BOOTED_TYPE, type BootedEc2, startBootedEc2 } from '../support/clouds/ec2-booted.ts';
 import { needsBootLab } from '../support/own-network.ts';
 import { needFor } from '../support/parts.ts';
@@ -30,10 +30,10 @@ const BOOT_LOG = 'opt/quilt-swarm/boot.log';
 /** The stages of a launch, as observed on its instance. */
 const STAGES = {
   started: () => true,
-  ordered: (machine?: Machine) => machine !== undefined,
-  booted: (machine?: Machine) => machine?.has(BOOT_LOG) === true,
-  fetched: (machine?: Machine) => machine?.read(BOOT_LOG).includes('bundle fetched') === true,
-  connected: (machine?: Machine) => machine?.read(BOOT_LOG).includes('connected to swarm') === true,
+  ordered: (machine?: LabMachine) => machine !== undefined,
+  booted: (machine?: LabMachine) => machine?.has(BOOT_LOG) === true,
+  fetched: (machine?: LabMachine) => machine?.read(BOOT_LOG).includes('bundle fetched') === true,
+  connected: (machine?: LabMachine) => machine?.read(BOOT_LOG).includes('connected to swarm') === true,
 } as const;
 type Stage = keyof typeof STAGES;
 /** Longer than the time between two stages on an idle machine. */
@@ -73,11 +73,11 @@ targets: { api: '${url}' }
 
   const gaveUp = new Set<number>();
   /** Returns the instance launched for this port, or undefined if there is none yet. */
-  const machineFor = (port: number, known: ReadonlySet<Machine>): Machine | undefined =>
+  const machineFor = (port: number, known: ReadonlySet<LabMachine>): LabMachine | undefined =>
     lab.machines.find((machine) => !known.has(machine) && machine.read(USER_DATA).includes(`/tcp/${port}`));
 
   /** Kills the launcher `afterMs` after the launch reaches `stage`. Returns its instance, if it had launched one. */
-  async function kill(number: number, stage: Stage, afterMs: number): Promise<Machine | undefined> {
+  async function kill(number: number, stage: Stage, afterMs: number): Promise<LabMachine | undefined> {
     const cwd = join(folder, String(number));
     mkdirSync(cwd);
     // The ports are far enough apart that the bundle server of one launch cannot take the port of another.

@@ -11,12 +11,12 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { renderUserData } from '../../bootstrap/cloud-init.ts';
-import { withSelfEnd } from '../../bootstrap/clouds/openstack/self-end.ts';
+import { withSelfDelete } from '../../bootstrap/clouds/openstack/self-end.ts';
 import { BOOT_FOLDER } from '../../bootstrap/kill-timer.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { type BootLab, type Machine, openBootLab } from '../../tools/lab/boot/machines.ts';
-import { ordersFor, serveProgram } from '../../tools/lab/boot/orders.ts';
-import { arrivedUserData, ORDERED } from '../support/boot-vendors.ts';
+import { type BootLab, type LabMachine, openBootLab } from '../../tools/lab/boot/machines.ts';
+import { labLaunchRequests, serveLabProgram } from '../../tools/lab/boot/orders.ts';
+import { CLOUD_INIT_LAUNCHES, receivedUserData } from '../support/boot-vendors.ts';
 import { BOOTED_REGION, BOOTED_TYPE, type BootedEc2, startBootedEc2 } from '../support/clouds/ec2-booted.ts';
 import { needsBootLab } from '../support/own-network.ts';
 import { needFor } from '../support/parts.ts';
@@ -98,7 +98,7 @@ groups:
   const launch = (file: string, machines: number): ReturnType<typeof start> =>
     start('launch', file, '--on', `aws:${BOOTED_REGION}:${BOOTED_TYPE}=${machines}`, '--host', lab.address, '--yes', '--json');
   const logs = (): string => lab.machines.map((machine) => machine.read(BOOT_LOG) || machine.read('../console')).join('\n');
-  const isOff = (machine: Machine): boolean => !machine.isOn();
+  const isOff = (machine: LabMachine): boolean => !machine.isOn();
 
   /** Returns user data for an instance whose program download never completes. */
   function neverStarting(killAfterS: number): string {
@@ -133,16 +133,16 @@ groups:
     const seed = start('seed', ...words, '--join-within', '10m', '--json');
     await until('the ticket is printed', () => seed.text.out.includes('\n'), PATIENCE_MS);
     const ticket = seed.text.out.split('\n')[0] as string;
-    const served = await serveProgram(dirname(program), folder, lab.address, ORDERED.length);
-    const parts = await ordersFor({ ...served, on: ORDERED, ticket, host: lab.address, lifeMs: 1_800_000 });
-    const booted = new Map<string, Machine>();
+    const served = await serveLabProgram(dirname(program), folder, lab.address, CLOUD_INIT_LAUNCHES.length);
+    const parts = await labLaunchRequests({ ...served, on: CLOUD_INIT_LAUNCHES, ticket, host: lab.address, lifeMs: 1_800_000 });
+    const booted = new Map<string, LabMachine>();
     for (const part of parts)
       booted.set(
         part.cloud,
-        lab.boot({ userData: await arrivedUserData(part), isUbuntu: part.cloud === 'gce', isUnplugged: part.cloud === 'aws' }),
+        lab.boot({ userData: await receivedUserData(part), isUbuntu: part.cloud === 'gce', isUnplugged: part.cloud === 'aws' }),
       );
-    const { aws, gce, openstack } = Object.fromEntries(booted) as Record<string, Machine>;
-    setTimeout(() => aws?.plug(true), 60_000);
+    const { aws, gce, openstack } = Object.fromEntries(booted) as Record<string, LabMachine>;
+    setTimeout(() => aws?.setLink(true), 60_000);
     const code = await seed.ended;
     await served.server.close();
     // Only the coordinator has the report, and any node may have been the coordinator.
@@ -165,7 +165,7 @@ groups:
     const { child, text } = launch(scenario(1800), 2);
     await until('the run starts', () => text.err.includes('running 00:') || child.exitCode !== null, PATIENCE_MS);
     expect({ code: child.exitCode, said: text.err, logs: logs() }).toMatchObject({ code: null });
-    const [first, second] = lab.machines as [Machine, Machine];
+    const [first, second] = lab.machines as [LabMachine, LabMachine];
     const pid = first.run('pgrep', '-o', '-f', 'quilt-swarm.mjs join').trim();
     first.run('kill', '-9', pid);
     await until('the instance without a node is off', () => isOff(first), PATIENCE_MS);
@@ -180,7 +180,7 @@ groups:
   it('runs the provider’s self-termination script after a reboot', async () => {
     target.removeAllListeners('request');
     const userData = neverStarting(1_800);
-    const machine = lab.boot({ userData: withSelfEnd(userData, `#!/bin/sh\necho ended >>${BOOT_FOLDER}/ends\n`) });
+    const machine = lab.boot({ userData: withSelfDelete(userData, `#!/bin/sh\necho ended >>${BOOT_FOLDER}/ends\n`) });
     await until('the boot script runs', () => machine.has(BOOT_LOG), PATIENCE_MS);
     machine.run('systemctl', 'reboot', '--force');
     await until('the instance is off', () => isOff(machine), PATIENCE_MS);

@@ -22,7 +22,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { serveBundle } from '../../bootstrap/bundle-server.ts';
 import { type ProgramBundle, packProgram, parseExtra } from '../../bootstrap/program-bundle.ts';
 import { builtProgram } from '../../node/commands/bundle.ts';
-import { letOthersGoFirst } from '../support/courtesy.ts';
+import { lowerTestPriority } from '../support/courtesy.ts';
 import { long, needs } from '../support/parts.ts';
 
 const need = needs('git');
@@ -56,7 +56,7 @@ const packed = async (name: string, extras?: readonly string[]): Promise<Program
 const git = (...args: string[]) =>
   expect(spawnSync('git', ['-C', at('sim'), '-c', 'user.name=t', '-c', 'user.email=t@t', ...args]).status).toBe(0);
 
-letOthersGoFirst();
+lowerTestPriority();
 describe('the program bundle', () => {
   it('is reproducible regardless of file times', async () => {
     const one = await packed('one.tar.gz');

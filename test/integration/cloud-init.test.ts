@@ -11,7 +11,7 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { type BundleServer, serveBundle } from '../../bootstrap/bundle-server.ts';
-import { type BootSpread, bootScript, type DownloadBoot, renderUserData, shellWord } from '../../bootstrap/cloud-init.ts';
+import { bootScript, type DownloadBoot, type PeerDownloadConfig, renderUserData, shellQuote } from '../../bootstrap/cloud-init.ts';
 import { BOOT_FOLDER } from '../../bootstrap/kill-timer.ts';
 import { findExecutable } from '../../node/commands/parts/doctor-parts.ts';
 
@@ -21,7 +21,7 @@ let folder: string;
 const at = (...names: string[]): string => join(folder, ...names);
 
 /** Creates a mock command that logs its name and arguments, one call per line, and then runs `body`. */
-function standIn(name: string, body = ''): void {
+function mockCommand(name: string, body = ''): void {
   writeFileSync(at('bin', name), `#!/bin/sh\necho "${name} $*" >>"${at('calls')}"\n${body}\n`, { mode: 0o755 });
 }
 
@@ -41,9 +41,9 @@ function makeBundle(exit: number): string {
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'quilt-boot-'));
   mkdirSync(at('bin'));
-  for (const name of ['systemd-run', 'poweroff', 'shutdown', 'systemctl', 'sleep', 'sync', 'sysctl']) standIn(name);
+  for (const name of ['systemd-run', 'poweroff', 'shutdown', 'systemctl', 'sleep', 'sync', 'sysctl']) mockCommand(name);
   // Serves the file named by the last URL segment, and fails if it does not exist.
-  standIn('curl', `for url in "$@"; do :; done; from="${folder}/\${url##*/}"; [ -f "$from" ] && cp "$from" bundle.tar.gz`);
+  mockCommand('curl', `for url in "$@"; do :; done; from="${folder}/\${url##*/}"; [ -f "$from" ] && cp "$from" bundle.tar.gz`);
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -63,7 +63,7 @@ const calls = (): string[] => readFileSync(at('calls'), 'utf8').trim().split('\n
 
 describe('instance boot', () => {
   it('stays on if the provider deletes only running instances, and sets its kill timer after the provider deadline', () => {
-    const { status } = boot({ bundleSha256: makeBundle(0), isDeletedByVendor: true });
+    const { status } = boot({ bundleSha256: makeBundle(0), isDeletedByProvider: true });
     expect(status).toBe(0);
     expect(calls()[0]).toContain(' --on-active=4500 ');
     expect(calls().filter((call) => /^(poweroff|shutdown|systemctl)/.test(call))).toEqual([]);
@@ -84,7 +84,7 @@ describe('instance boot', () => {
 
   it('announces the address that the seed reports, and nothing if the response is not an address', () => {
     // A curl mock that also serves files other than the bundle.
-    standIn(
+    mockCommand(
       'curl',
       `for url in "$@"; do :; done; from="${folder}/\${url##*/}"; to=bundle.tar.gz; case "$url" in */address) to=address;; esac; cp "$from" $to`,
     );
@@ -119,7 +119,7 @@ describe('instance boot', () => {
   });
 
   it('falls back to shutdown without systemd, and powers off if it cannot create its folder', () => {
-    standIn('systemd-run', 'exit 1');
+    mockCommand('systemd-run', 'exit 1');
     writeFileSync(at('file'), '');
     expect(boot({ folder: at('file', 'below'), killAfterS: 61 }).status).toBe(1);
     expect(calls().slice(0, 2)).toEqual([expect.stringMatching(/^systemd-run/), 'shutdown -P +2 quilt-swarm: the run is over']);
@@ -153,7 +153,7 @@ describe.skipIf(python.isMissing)(python.title('instance boot with peer-to-peer 
   afterEach(() => server.close());
 
   /** Avoids spawnSync, because the seed runs in this process. */
-  async function bootWith(changes: Partial<BootSpread>, path = `${at('bin')}:${process.env.PATH}`): Promise<number | null> {
+  async function bootWith(changes: Partial<PeerDownloadConfig>, path = `${at('bin')}:${process.env.PATH}`): Promise<number | null> {
     const { port, spread } = server;
     const url = `http://127.0.0.1:${port}${spread.path}`;
     const { scriptSha256, blocksSha256 } = spread;
@@ -202,7 +202,7 @@ describe('rendered user data', () => {
     const noZero = fc.string({ unit: 'binary', maxLength: 40 }).filter((text) => !text.includes('\0') && text.isWellFormed());
     fc.assert(
       fc.property(fc.array(noZero, { minLength: 1, maxLength: 20 }), (values) => {
-        const script = `for word in ${values.map(shellWord).join(' ')}; do printf '%s\\0' "$word"; done`;
+        const script = `for word in ${values.map(shellQuote).join(' ')}; do printf '%s\\0' "$word"; done`;
         expect(spawnSync('sh', ['-c', script], { encoding: 'utf8' }).stdout).toBe(values.map((value) => `${value}\0`).join(''));
       }),
       { numRuns: 50 },
@@ -289,7 +289,7 @@ describe('rendered user data', () => {
       ['sh', '/opt/quilt-swarm/boot.sh'],
     ]);
     expect(files[1]?.content).toContain('\nConditionPathExists=!/run/quilt-first-boot\n');
-    expect(partsOf({ isDeletedByVendor: true })).toMatchObject({ write_files: [{}], runcmd: [['sh', '/opt/quilt-swarm/boot.sh']] });
+    expect(partsOf({ isDeletedByProvider: true })).toMatchObject({ write_files: [{}], runcmd: [['sh', '/opt/quilt-swarm/boot.sh']] });
   });
 
   it('leaves half of the smallest user data limit for labels and URLs', () => {
@@ -297,7 +297,7 @@ describe('rendered user data', () => {
     expect(rendered.ok && rendered.value.length).toBeLessThan(8_192);
   });
 
-  const spread: BootSpread = {
+  const spread: PeerDownloadConfig = {
     url: `http://seed.example:4002/${'a'.repeat(32)}`,
     scriptSha256: '0'.repeat(64),
     blocksSha256: '0'.repeat(64),

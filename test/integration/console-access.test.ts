@@ -7,7 +7,7 @@ import { createRequire } from 'node:module';
 import type { AxeResults } from 'axe-core';
 import type { BrowserContextOptions, Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { DESKTOP, goToView, openLogin, overflow, type PageKit, PHONE, usePageKit, views } from '../support/page-kit.ts';
+import { DESKTOP, goToView, horizontalOverflow, openLogin, type PageHarness, PHONE, usePageHarness, views } from '../support/page-kit.ts';
 import { long, longOrCi, needs } from '../support/parts.ts';
 
 const need = needs('chromium');
@@ -18,14 +18,14 @@ const narrow = [PHONE, { width: 414, height: 896 }, { width: 640, height: 450 },
 const TARGET_PX_MIN = 24;
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
-let kit: PageKit;
+let kit: PageHarness;
 
 const LOOKS_MAX = 5;
 /** Time limit for all views on a machine that is busy with other tests. */
 const ALL_VIEWS_MS_MAX = 180_000;
 
 /** Returns the findings that persist after retries, because a page needs time to lay itself out on a busy machine. */
-async function lasting(page: Page, look: (page: Page) => Promise<string[]>): Promise<string[]> {
+async function persistentFindings(page: Page, look: (page: Page) => Promise<string[]>): Promise<string[]> {
   for (let looks = 1; ; looks++) {
     const found = await look(page);
     if (found.length === 0 || looks === LOOKS_MAX) return found;
@@ -33,10 +33,10 @@ async function lasting(page: Page, look: (page: Page) => Promise<string[]>): Pro
   }
 }
 
-const faults = (page: Page): Promise<string[]> => lasting(page, faultsNow);
+const violations = (page: Page): Promise<string[]> => persistentFindings(page, runAxe);
 
 /** Returns one line per axe violation. The script is injected through the debugging protocol, which the CSP does not restrict. */
-async function faultsNow(page: Page): Promise<string[]> {
+async function runAxe(page: Page): Promise<string[]> {
   await page.evaluate(axe);
   const options = JSON.stringify({ runOnly: RULES, resultTypes: ['violations'] });
   const { violations } = (await page.evaluate(`axe.run(document, ${options})`)) as AxeResults;
@@ -44,7 +44,7 @@ async function faultsNow(page: Page): Promise<string[]> {
 }
 
 const tooWide = async (page: Page): Promise<string[]> => {
-  const px = await overflow(page);
+  const px = await horizontalOverflow(page);
   return px === 0 ? [] : [`${px} px too wide`];
 };
 
@@ -56,16 +56,16 @@ const tooSmall = (page: Page): Promise<string[]> =>
     .map(({ element, box }) => element.outerHTML.slice(0, 80) + ' ' + box.width + 'x' + box.height)`);
 
 describe.skipIf(need.isMissing)(need.title('accessibility of the console page'), () => {
-  usePageKit((made) => (kit = made));
+  usePageHarness((made) => (kit = made));
 
   it.skipIf(longOrCi.isMissing)(longOrCi.title('has no axe-core violations'), { timeout: ALL_VIEWS_MS_MAX }, async () => {
     const { demo, page } = await kit.open({}, { colorScheme: 'light', viewport: DESKTOP });
     for (const view of views) {
       await goToView(page, demo, view);
-      expect.soft(await faults(page), view.name).toEqual([]);
+      expect.soft(await violations(page), view.name).toEqual([]);
     }
     await openLogin(page, demo);
-    expect(await faults(page), 'login').toEqual([]);
+    expect(await violations(page), 'login').toEqual([]);
   });
 
   const looks: ReadonlyArray<readonly [string, BrowserContextOptions]> = [
@@ -80,7 +80,7 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
       const { demo, page } = await kit.open({}, look);
       for (const view of views.filter(({ name }) => ['Scoreboard', 'Catapult, with problems', 'Report'].includes(name))) {
         await goToView(page, demo, view);
-        expect.soft(await faults(page), view.name).toEqual([]);
+        expect.soft(await violations(page), view.name).toEqual([]);
       }
     },
   );
@@ -93,8 +93,8 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
       const measure = async (name: string): Promise<void> => {
         for (const viewport of narrow) {
           await page.setViewportSize(viewport);
-          expect.soft(await lasting(page, tooWide), `${name} ${viewport.width}`).toEqual([]);
-          expect.soft(await lasting(page, tooSmall), `${name} ${viewport.width}`).toEqual([]);
+          expect.soft(await persistentFindings(page, tooWide), `${name} ${viewport.width}`).toEqual([]);
+          expect.soft(await persistentFindings(page, tooSmall), `${name} ${viewport.width}`).toEqual([]);
         }
       };
       for (const view of views) {
@@ -112,11 +112,11 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
     const start = page.getByRole('button', { name: 'Start the run' });
     await expect.poll(() => start.isEnabled()).toBe(true);
     await start.hover();
-    expect(await faults(page)).toEqual([]);
+    expect(await violations(page)).toEqual([]);
     await page.goto(`${demo.url}/#/live`);
     await page.getByRole('button', { name: 'Stop now…' }).click();
     await page.getByRole('dialog').getByRole('button', { name: 'Stop now' }).hover();
-    expect(await faults(page)).toEqual([]);
+    expect(await violations(page)).toEqual([]);
   });
 
   it('makes a table a tab stop only while it scrolls', async () => {
@@ -152,7 +152,7 @@ describe.skipIf(need.isMissing)(need.title('accessibility of the console page'),
     expect(await page.evaluate('getComputedStyle(document.body).backgroundColor')).toBe('rgb(255, 255, 255)');
     expect(await page.locator('.top').isVisible()).toBe(false);
     expect(await page.getByRole('button').filter({ visible: true }).count()).toBe(0);
-    expect(await overflow(page)).toBe(0);
+    expect(await horizontalOverflow(page)).toBe(0);
     expect(
       await page.evaluate(
         '[...document.querySelectorAll(".scroll")].filter((one) => getComputedStyle(one).overflowX !== "visible").length',

@@ -6,16 +6,16 @@ import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { launchChromium } from '../support/chromium.ts';
 import { long, needs } from '../support/parts.ts';
-import { createSwarmKit, nodeFolder, PATIENCE_MS, type Ran, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmHarness, nodeFolder, PATIENCE_MS, type StartedCommand, type SwarmHarness } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 
 const need = needs('chromium');
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 let browser: Browser;
 const complaints: string[] = [];
 
-async function console_(port = '0'): Promise<{ ran: Ran; links: readonly string[] }> {
+async function console_(port = '0'): Promise<{ ran: StartedCommand; links: readonly string[] }> {
   const ran = kit.start('console', '--listen', port, '--share');
   await until('the links are printed', () => ran.out().split('\n').length > 2, PATIENCE_MS);
   return { ran, links: ran.out().split('\n') };
@@ -62,7 +62,7 @@ async function showsEndedRun(page: Page): Promise<void> {
 
 describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swarm'), () => {
   beforeAll(async () => {
-    kit = await createSwarmKit();
+    kit = await createSwarmHarness();
     browser = await launchChromium();
   }, PATIENCE_MS);
   afterAll(async () => {

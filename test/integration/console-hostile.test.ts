@@ -4,7 +4,7 @@
 
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { answerLogs, DESKTOP, goToView, type PageKit, PHONE, usePageKit, views } from '../support/page-kit.ts';
+import { DESKTOP, goToView, mockNodeLogs, type PageHarness, PHONE, usePageHarness, views } from '../support/page-kit.ts';
 import { long, needs } from '../support/parts.ts';
 
 const need = needs('chromium');
@@ -19,9 +19,9 @@ const huge = evil + 'W'.repeat(LONG);
 const BAD =
   '[\\u0000-\\u0008\\u000b-\\u001f\\u007f-\\u009f\\u200b-\\u200f\\u2028-\\u202e\\u2060-\\u206f\\u3164\\u{e0000}-\\u{e0fff}]|[\\ud800-\\udbff](?![\\udc00-\\udfff])|\\p{M}{5}';
 
-let kit: PageKit;
+let kit: PageHarness;
 
-interface Looked {
+interface Inspection {
   readonly bad: readonly string[];
   readonly made: number;
   readonly textLength: number;
@@ -30,7 +30,7 @@ interface Looked {
 }
 
 /** Inspects the page's texts and accessible names, and counts injected elements. Form fields and the editor are exempt. */
-const look = (page: Page): Promise<Looked> =>
+const inspect = (page: Page): Promise<Inspection> =>
   page.evaluate(`(() => {
     const bad = new RegExp(${JSON.stringify(BAD)}, 'u');
     const root = document.querySelector('#app');
@@ -48,7 +48,7 @@ const look = (page: Page): Promise<Looked> =>
   })()`);
 
 /** Mocks the scenario routes with untrusted text in every field. */
-async function answerCatapult(page: Page, text: string): Promise<void> {
+async function mockCatapult(page: Page, text: string): Promise<void> {
   const problem = { code: text.slice(0, 200), message: text, hint: text, line: 1, column: 1, key: text };
   await page.route('**/api/v1/scenarios', (route) =>
     route.fulfill({ json: [{ path: 'spike.yaml', name: text, description: text, isValid: false }] }),
@@ -59,7 +59,7 @@ async function answerCatapult(page: Page, text: string): Promise<void> {
 }
 
 describe.skipIf(need.isMissing)(need.title('untrusted text on the console page'), () => {
-  usePageKit((made) => (kit = made));
+  usePageHarness((made) => (kit = made));
 
   const shownViews = views.filter(({ hash }) => hash !== '#/catapult');
   it.for([
@@ -72,7 +72,7 @@ describe.skipIf(need.isMissing)(need.title('untrusted text on the console page')
     async ([name, hostile, viewport], { skip }) => {
       skip(long.isMissing && name !== 'on a phone', 'npm run test:long runs it');
       const { demo, page } = await kit.open({ hostile }, { viewport });
-      await answerLogs(
+      await mockNodeLogs(
         page,
         hostile,
         JSON.stringify({ level: 'error', msg: hostile, rest: hostile }),
@@ -80,7 +80,7 @@ describe.skipIf(need.isMissing)(need.title('untrusted text on the console page')
       );
       for (const view of shownViews) {
         await goToView(page, demo, view);
-        const found = await look(page);
+        const found = await inspect(page);
         expect.soft(found, view.name).toMatchObject({ bad: [], made: 0, overflow: 0 });
         expect.soft(found.textLength, view.name).toBeLessThan(TEXT_MAX);
         expect.soft(found.height, view.name).toBeLessThan(HEIGHT_PX_MAX);
@@ -91,14 +91,14 @@ describe.skipIf(need.isMissing)(need.title('untrusted text on the console page')
 
   it('is escaped in scenario problems', async () => {
     const { demo, page } = await kit.open({}, { viewport: PHONE });
-    await answerCatapult(page, huge);
+    await mockCatapult(page, huge);
     await page.goto(`${demo.url}/#/catapult`);
     await page.locator('.problems li').waitFor();
-    const found = await look(page);
+    const found = await inspect(page);
     expect(found).toMatchObject({ bad: [], made: 0, overflow: 0 });
     expect(found.textLength).toBeLessThan(TEXT_MAX);
     await page.locator('.problems').getByRole('button', { name: 'more' }).first().click();
-    expect((await look(page)).textLength, 'the expanded text is limited too').toBeLessThan(TEXT_MAX);
+    expect((await inspect(page)).textLength, 'the expanded text is limited too').toBeLessThan(TEXT_MAX);
   });
 
   it('shows control characters as dots in the editor', async () => {

@@ -7,12 +7,12 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { launchChromium } from '../support/chromium.ts';
 import { long, needs } from '../support/parts.ts';
-import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 
 const need = needs('chromium', 'curl');
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 let browser: Browser;
 const complaints: string[] = [];
 
@@ -29,7 +29,7 @@ async function visit(link: string): Promise<Page> {
 
 describe.skipIf(need.isMissing)(need.title('a launch from the page'), () => {
   beforeAll(async () => {
-    kit = await createSwarmKit();
+    kit = await createSwarmHarness();
     kit.environment.QUILT_LOCAL_MACHINES = join(kit.folder, 'machines');
     browser = await launchChromium();
   }, PATIENCE_MS);

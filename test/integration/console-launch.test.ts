@@ -6,36 +6,36 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import WebSocket from 'ws';
 import type {
-  AgainView,
   CloudRow,
   LiveMessage,
   LiveState,
   PlanView,
+  RerunView,
   RunRow,
   SessionView,
   ShareView,
-  StartedView,
+  StartedProcessView,
 } from '../../tools/console/protocol.ts';
 import { long, needs } from '../support/parts.ts';
-import { createSwarmKit, PATIENCE_MS, type Ran, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmHarness, PATIENCE_MS, type StartedCommand, type SwarmHarness } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 import { expectPassed, summaryIn } from '../support/verdicts.ts';
 
 const curl = needs('curl');
-let kit: SwarmKit;
-let console_: Ran;
+let kit: SwarmHarness;
+let console_: StartedCommand;
 let origin: string;
 let operator: string;
 const messages: LiveMessage[] = [];
 let socket: WebSocket;
 
-async function ask(path: string, body?: unknown, cookie = operator): Promise<{ status: number; value: unknown }> {
+async function request(path: string, body?: unknown, cookie = operator): Promise<{ status: number; value: unknown }> {
   const headers = { origin, cookie, ...(body === undefined ? {} : { 'content-type': 'application/json' }) };
   const content = body === undefined ? {} : { body: JSON.stringify(body) };
   const answer = await fetch(`${origin}/api/v1/${path}`, { method: body === undefined ? 'GET' : 'POST', headers, ...content });
   return { status: answer.status, value: await answer.json() };
 }
-const json = async <T>(path: string, body?: unknown): Promise<T> => (await ask(path, body)).value as T;
+const json = async <T>(path: string, body?: unknown): Promise<T> => (await request(path, body)).value as T;
 
 async function login(code: string): Promise<string> {
   const answer = await fetch(`${origin}/api/v1/login`, {
@@ -46,7 +46,7 @@ async function login(code: string): Promise<string> {
   return (answer.headers.get('set-cookie') ?? '').split(';')[0] ?? '';
 }
 
-const started = (): StartedView | undefined => messages.findLast((message) => message.type === 'started')?.started;
+const started = (): StartedProcessView | undefined => messages.findLast((message) => message.type === 'started')?.started;
 const state = (): LiveState | undefined => messages.findLast((message) => message.type === 'state')?.state;
 const machines = (on: readonly string[], more: object = {}) => ({
   on,
@@ -57,15 +57,15 @@ const machines = (on: readonly string[], more: object = {}) => ({
   ...more,
 });
 
-async function plan(rented: object): Promise<Extract<PlanView, { ok: true }>> {
+async function plan(instances: object): Promise<Extract<PlanView, { ok: true }>> {
   const text = readFileSync(join(kit.folder, 'mine.yaml'), 'utf8');
-  const view = await json<PlanView>('plan', { path: 'mine.yaml', text, variables: {}, nodes: 1, machines: rented });
+  const view = await json<PlanView>('plan', { path: 'mine.yaml', text, variables: {}, nodes: 1, machines: instances });
   if (!view.ok) throw new Error('the scenario is invalid');
   return view;
 }
 
 beforeAll(async () => {
-  kit = await createSwarmKit();
+  kit = await createSwarmHarness();
   Object.assign(kit.environment, {
     QUILT_LOCAL_MACHINES: join(kit.folder, 'machines'),
     QUILT_SSH_HOSTS: join(kit.folder, 'no-hosts.yaml'),
@@ -103,9 +103,9 @@ describe('before a launch', () => {
     const words = on.flatMap((word) => ['--on', word]);
     expect(view.command).toBe(`quilt-swarm plan mine.yaml ${words.join(' ')}`);
     expect(view.start).toBe(`quilt-swarm launch mine.yaml ${words.join(' ')}`);
-    const told = JSON.parse((await kit.run('plan', 'mine.yaml', ...words, '--json')).out());
+    const printedPlan = JSON.parse((await kit.run('plan', 'mine.yaml', ...words, '--json')).out());
     const cost = view.machines?.cost;
-    expect(cost).toMatchObject({ totalUsd: told.cost.totalUsd, missing: told.cost.missing });
+    expect(cost).toMatchObject({ totalUsd: printedPlan.cost.totalUsd, missing: printedPlan.cost.missing });
     expect(cost?.totalUsd).toBeGreaterThan(0);
     expect(cost?.vendors.map(({ cloud, machines: count }) => [cloud, count])).toEqual([
       ...[
@@ -114,18 +114,18 @@ describe('before a launch', () => {
         ['local', 1],
       ],
     ]);
-    expect(cost?.vendors.reduce((sum, { totalUsd }) => sum + totalUsd, 0)).toBeCloseTo(told.cost.totalUsd, 5);
+    expect(cost?.vendors.reduce((sum, { totalUsd }) => sum + totalUsd, 0)).toBeCloseTo(printedPlan.cost.totalUsd, 5);
     expect(view.nodes.map(({ name, shards }) => [name, shards])).toEqual(
-      told.nodes.map(({ node, shards }: { node: string; shards: number }) => [node, shards]),
+      printedPlan.nodes.map(({ node, shards }: { node: string; shards: number }) => [node, shards]),
     );
   });
 
   it('selects the same cheapest mix as the command', async () => {
     const places = ['aws:us-east-1', 'gce:us-central1'];
     const view = await plan(machines([], { mix: places }));
-    const told = (await kit.run('plan', 'mine.yaml', ...places.flatMap((place) => ['--mix', place]))).out();
+    const printedPlan = (await kit.run('plan', 'mine.yaml', ...places.flatMap((place) => ['--mix', place]))).out();
     expect(view.machines?.on.length).toBeGreaterThan(0);
-    expect(told).toContain(`instances   ${view.machines?.on.map((word) => `--on ${word}`).join(' ')}\n`);
+    expect(printedPlan).toContain(`instances   ${view.machines?.on.map((word) => `--on ${word}`).join(' ')}\n`);
     expect(view.start).toBe('quilt-swarm launch mine.yaml --mix aws:us-east-1 --mix gce:us-central1');
   });
 
@@ -137,9 +137,9 @@ describe('before a launch', () => {
     [machines(['aws:us-east-1:c7i.large=100'], { maxCostUsd: 0.01 }), 'QUILT_COST_OVER'],
     [machines(['aws:us-east-1:no-such.type=1'], { maxCostUsd: 1 }), 'QUILT_PRICE_MISSING'],
     [machines([], { mix: ['aws:atlantis'] }), 'QUILT_MIX_NONE'],
-  ])('reports the problem of a launch and does not start it: %j', async (rented, code) => {
-    expect((await plan(rented)).machines?.problems).toContainEqual(expect.objectContaining({ code }));
-    const answer = await ask('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: rented, agreedUsd: 1e6 });
+  ])('reports the problem of a launch and does not start it: %j', async (instances, code) => {
+    expect((await plan(instances)).machines?.problems).toContainEqual(expect.objectContaining({ code }));
+    const answer = await request('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: instances, agreedUsd: 1e6 });
     expect(answer).toMatchObject({ status: 409 });
   });
 
@@ -151,22 +151,22 @@ describe('before a launch', () => {
     machines([], { host: '-x' }),
     machines([], { maxCostUsd: -1 }),
     machines([], { spotSharePercent: 101 }),
-  ])('rejects a malformed instance specification: %j', async (rented) => {
-    const body = { path: 'mine.yaml', variables: {}, nodes: 1, machines: rented };
-    expect(await ask('runs', body)).toMatchObject({ status: 400 });
-    expect(await ask('plan', { ...body, text: 'x' })).toMatchObject({ status: 400 });
+  ])('rejects a malformed instance specification: %j', async (instances) => {
+    const body = { path: 'mine.yaml', variables: {}, nodes: 1, machines: instances };
+    expect(await request('runs', body)).toMatchObject({ status: 400 });
+    expect(await request('plan', { ...body, text: 'x' })).toMatchObject({ status: 400 });
   });
 });
 
 describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
-  const rented = machines(['local:eu:c1=1', 'local:us:c1=1']);
+  const instances = machines(['local:eu:c1=1', 'local:us:c1=1']);
 
   it('reports its output, is watched, is scaled by group, and ends', { timeout: PATIENCE_MS * 2 }, async () => {
     kit.scenario('mine', { holdS: 25 });
-    const begun = await ask('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: rented, agreedUsd: 0 });
+    const begun = await request('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: instances, agreedUsd: 0 });
     const command = 'quilt-swarm launch mine.yaml --on local:eu:c1=1 --on local:us:c1=1 --yes';
     expect(begun).toEqual({ status: 200, value: { command } });
-    expect(await ask('runs', { path: 'mine.yaml', variables: {}, nodes: 1 })).toMatchObject({
+    expect(await request('runs', { path: 'mine.yaml', variables: {}, nodes: 1 })).toMatchObject({
       status: 409,
       value: { code: 'QUILT_CONSOLE_BUSY' },
     });
@@ -184,13 +184,13 @@ describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
         .sort(),
     ).toEqual(['eu', 'us']);
 
-    const scaled = await ask('orders', { order: 'scale', group: 'callers', factor: 0.5 });
+    const scaled = await request('orders', { order: 'scale', group: 'callers', factor: 0.5 });
     expect(scaled.value).toEqual({ command: expect.stringMatching(/^quilt-swarm scale callers 0\.5 runs\//) });
     await until('the load is halved', () => state()?.board.endpointsActive === 6, PATIENCE_MS);
     await json('orders', { order: 'scale', group: 'callers', factor: 0 });
     await until('it is paused', () => state()?.factors[0]?.factor === 0, PATIENCE_MS);
     expect(state()?.factors).toEqual([{ group: 'callers', factor: 0, resumeFactor: 0.5 }]);
-    expect(await ask('orders', { order: 'scale', group: 'nobody', factor: 1 })).toMatchObject({
+    expect(await request('orders', { order: 'scale', group: 'nobody', factor: 1 })).toMatchObject({
       status: 409,
       value: { code: 'QUILT_NO_GROUP' },
     });
@@ -206,10 +206,10 @@ describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
     const command = 'quilt-swarm launch mine.yaml --on local:eu:c1=1 --on local:us:c1=1';
     expect(row?.isKept).toBe(true);
     kit.scenario('mine', { holdS: 26 });
-    const view = await json<AgainView>(`runs/${row?.id}/again`);
+    const view = await json<RerunView>(`runs/${row?.id}/again`);
     expect(view).toMatchObject({ command, isChanged: true, more: [], problems: [], cost: { totalUsd: 0 } });
-    expect(view.request).toEqual({ path: 'mine.yaml', variables: {}, nodes: 2, machines: rented });
-    expect(await ask(`runs/${row?.id}/again`, {})).toEqual({ status: 200, value: { command: `${command} --yes` } });
+    expect(view.request).toEqual({ path: 'mine.yaml', variables: {}, nodes: 2, machines: instances });
+    expect(await request(`runs/${row?.id}/again`, {})).toEqual({ status: 200, value: { command: `${command} --yes` } });
     await until('the launch is running', () => started()?.isRunning === true, PATIENCE_MS);
     const stopped = await json<{ command: string }>('orders', { order: 'stop', mode: 'drain' });
     expect(stopped.command).toMatch(/^(kill -INT \d+|quilt-swarm stop runs\/.*)$/);
@@ -218,7 +218,7 @@ describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
 
   it('reports the reason when it fails', { timeout: PATIENCE_MS }, async () => {
     // Only the provider can validate its instance types.
-    const answer = await ask('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: machines(['local:eu:m5.large=1']) });
+    const answer = await request('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: machines(['local:eu:m5.large=1']) });
     expect(answer.status).toBe(200);
     await until('it failed', () => started()?.hasFailed === true && started()?.command.includes('m5.large') === true, PATIENCE_MS);
     expect(started()).toMatchObject({
@@ -233,11 +233,11 @@ describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
     ['half of the cost', 0.5],
     ['nothing', Number.NaN],
   ])('is rejected if it costs more than was accepted: %s', async (_what, share) => {
-    const dear = machines(['aws:us-east-1:c7i.large=10'], { host: '203.0.113.7' });
-    const { cost, problems } = (await plan(dear)).machines ?? {};
+    const expensive = machines(['aws:us-east-1:c7i.large=10'], { host: '203.0.113.7' });
+    const { cost, problems } = (await plan(expensive)).machines ?? {};
     expect(problems).toEqual([]);
     const agreed = Number.isNaN(share) ? {} : { agreedUsd: (cost?.totalUsd ?? 0) * share };
-    const answer = await ask('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: dear, ...agreed });
+    const answer = await request('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: expensive, ...agreed });
     expect(answer).toMatchObject({ status: 409, value: { code: 'QUILT_COST_AGREE' } });
   });
 });
@@ -252,7 +252,7 @@ describe('a run started from a terminal', () => {
     const [row] = await json<RunRow[]>('runs');
     const command = 'quilt-swarm run ./small.yaml -n 1 -e callers=4 --tag team=blue';
     expect(row).toMatchObject({ scenario: 'small', isKept: true });
-    expect(await json<AgainView>(`runs/${row?.id}/again`)).toEqual({
+    expect(await json<RerunView>(`runs/${row?.id}/again`)).toEqual({
       command,
       isChanged: false,
       more: ['--tag', 'team=blue'],
@@ -261,11 +261,11 @@ describe('a run started from a terminal', () => {
       request: { path: 'small.yaml', variables: { callers: '4' }, nodes: 1 },
     });
     writeFileSync(join(kit.folder, 'small.yaml'), 'name: small\n');
-    expect(await json<AgainView>(`runs/${row?.id}/again`)).toMatchObject({
+    expect(await json<RerunView>(`runs/${row?.id}/again`)).toMatchObject({
       isChanged: true,
       problems: expect.arrayContaining([expect.objectContaining({ key: 'groups' })]),
     });
-    expect(await ask(`runs/${row?.id}/again`, {})).toMatchObject({ status: 409 });
+    expect(await request(`runs/${row?.id}/again`, {})).toMatchObject({ status: 409 });
     writeFileSync(join(kit.folder, 'small.yaml'), scenario);
     expect(await json(`runs/${row?.id}/again`, {})).toEqual({ command });
     const newest = async (): Promise<RunRow | undefined> => (await json<RunRow[]>('runs'))[0];
@@ -277,8 +277,8 @@ describe('a run started from a terminal', () => {
       load: { total: { activePeakPlanned: 4 } },
     });
     writeFileSync(join(kit.folder, 'runs', again?.id ?? '', 'started.json'), '{"startedVersion":1,"verb":"rm"}');
-    expect(await ask(`runs/${again?.id}/again`, {})).toMatchObject({ status: 409, value: { code: 'QUILT_NOT_KEPT' } });
-    expect(await ask('runs/..%2f..%2fetc/again', {})).toMatchObject({ status: 409 });
+    expect(await request(`runs/${again?.id}/again`, {})).toMatchObject({ status: 409, value: { code: 'QUILT_NOT_KEPT' } });
+    expect(await request('runs/..%2f..%2fetc/again', {})).toMatchObject({ status: 409 });
   });
 });
 
@@ -286,12 +286,12 @@ it('creates read-only links', async () => {
   const { link, command } = await json<ShareView>('share', {});
   expect([command, new URL(link).origin]).toEqual(['quilt-swarm console --share', origin]);
   const reader = await login(new URL(link).hash.slice(1));
-  expect((await ask('session', undefined, reader)).value).toMatchObject({
+  expect((await request('session', undefined, reader)).value).toMatchObject({
     canSteer: false,
     canStart: false,
     canShare: false,
   } satisfies Partial<SessionView>);
-  expect(await ask('share', {}, reader)).toMatchObject({ status: 403 });
+  expect(await request('share', {}, reader)).toMatchObject({ status: 403 });
 });
 
 it.skipIf(long.isMissing || curl.isMissing)(
@@ -302,7 +302,7 @@ it.skipIf(long.isMissing || curl.isMissing)(
     await until('no process is running', () => started()?.isRunning !== true, PATIENCE_MS);
     const before = existsSync(join(kit.folder, 'runs')) ? kit.runFolder() : '';
     const body = { path: 'mine.yaml', variables: {}, nodes: 1, machines: machines(['local:eu:c1=1']) };
-    expect(await ask('runs', body)).toMatchObject({ status: 200 });
+    expect(await request('runs', body)).toMatchObject({ status: 200 });
     await until(
       'instances are launching',
       () => started()?.isRunning === true && started()?.said.some((line) => line.startsWith('launching')) === true,

@@ -8,7 +8,7 @@ import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { FILE_BYTES_MAX } from '../../tools/console/bounds.ts';
 import type { PlanView } from '../../tools/console/protocol.ts';
 import { createCatapult } from '../../tools/console/server/catapult.ts';
-import { closeConsoles, consoleLab } from '../support/console-lab.ts';
+import { closeConsoles, createConsoleHarness } from '../support/console-lab.ts';
 import { needs } from '../support/parts.ts';
 
 const sipp = needs('sipp');
@@ -16,7 +16,7 @@ const place = realpathSync(mkdtempSync(join(tmpdir(), 'quilt-new-')));
 const folder = join(place, 'mine');
 const lab = await (async () => {
   mkdirSync(folder);
-  return consoleLab('operator', createCatapult(folder));
+  return createConsoleHarness('operator', createCatapult(folder));
 })();
 beforeEach(() => {
   for (const name of readdirSync(folder)) rmSync(join(folder, name));

@@ -6,18 +6,18 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { versionOf } from '../../tools/console/server/scenario-folder.ts';
+import { scenarioEtag } from '../../tools/console/server/scenario-folder.ts';
 import { demoScenarioText } from '../support/console-demo/catapult.ts';
 import { createDemoFeed } from '../support/console-demo/feed.ts';
 import type { DemoServer, DemoServerInit } from '../support/console-demo/server.ts';
-import { DESKTOP, overflow, type PageKit, usePageKit } from '../support/page-kit.ts';
+import { DESKTOP, horizontalOverflow, type PageHarness, usePageHarness } from '../support/page-kit.ts';
 import { needs } from '../support/parts.ts';
 
 const need = needs('chromium');
 const WEIGHT_BYTES_MAX = 300_000;
 const HOSTILE = '<img src=x onerror=document.title=1>\u001b[31m\u202eevil';
 
-let kit: PageKit;
+let kit: PageHarness;
 
 async function open(
   init: DemoServerInit,
@@ -30,7 +30,7 @@ async function open(
 }
 
 describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), () => {
-  usePageKit((made) => (kit = made));
+  usePageHarness((made) => (kit = made));
 
   it('shows the run: phase and clock, groups, charts, nodes, thresholds, shards, events', async () => {
     const { page } = await open({}, '#/live');
@@ -98,7 +98,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     ]);
     await page.getByText('holds 3 more names').waitFor();
     const { requests: _, ...without } = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 1);
-    demo.tell({ type: 'report', isOneMachine: false, summary: { ...without, run: { ...without.run, runId: 'another' } } });
+    demo.send({ type: 'report', isOneMachine: false, summary: { ...without, run: { ...without.run, runId: 'another' } } });
     await expect.poll(() => table.count()).toBe(0);
   });
 
@@ -150,7 +150,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
   ])('fits a phone: %s', async (hash, last) => {
     const { page } = await open({ hostile: 'x'.repeat(300) }, hash, { width: 360, height: 740 });
     await page.locator(last).first().waitFor();
-    expect(await overflow(page)).toBe(0);
+    expect(await horizontalOverflow(page)).toBe(0);
   });
 
   it('renders untrusted names and messages as plain text', async () => {
@@ -251,14 +251,14 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     const heardWallMs = 1_700_000_000_000;
     const then = await page.evaluate<string>(`new Date(${heardWallMs}).toLocaleTimeString()`);
     const away = { type: 'away', message: 'nobody answers', heardWallMs, isForming: false } as const;
-    demo.tell({ ...away, isOver: false });
+    demo.send({ ...away, isOver: false });
     await page
       .getByRole('alert')
       .filter({ hasText: `has not responded since ${then}` })
       .getByText('nobody answers')
       .waitFor();
     expect(await page.getByRole('region', { name: 'Run controls' }).count(), 'the swarm may become reachable again').toBe(1);
-    demo.tell({ ...away, isOver: true });
+    demo.send({ ...away, isOver: true });
     await page
       .getByRole('alert')
       .filter({ hasText: 'exited before the report could be fetched' })
@@ -266,7 +266,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
       .waitFor();
     expect(await page.getByRole('region', { name: 'Run controls' }).count()).toBe(0);
     demo.finish();
-    demo.tell({ ...away, isOver: true });
+    demo.send({ ...away, isOver: true });
     await page.getByRole('region', { name: 'End of the run' }).getByText(`the data below the report is from ${then}`).waitFor();
     expect(await page.getByRole('alert').count()).toBe(0);
     demo.cut();
@@ -298,10 +298,10 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
       page.waitForRequest((request) => request.method() === 'POST' && request.url() === `${demo.url}/api/v1/runs`),
       page.getByRole('button', { name: 'Start the run' }).click(),
     ]);
-    expect(save.postDataJSON()).toMatchObject({ path: 'spike.yaml', version: versionOf(demoScenarioText('spike.yaml')) });
+    expect(save.postDataJSON()).toMatchObject({ path: 'spike.yaml', version: scenarioEtag(demoScenarioText('spike.yaml')) });
     expect(start.postDataJSON()).toEqual({
       path: 'spike.yaml',
-      version: versionOf(save.postDataJSON().text),
+      version: scenarioEtag(save.postDataJSON().text),
       variables: { callers: '7' },
       nodes: 3,
     });
@@ -334,7 +334,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await page.getByRole('button', { name: 'Save', exact: true }).click();
     await page.getByRole('button', { name: 'Overwrite' }).click();
     await page.getByText('Saved to').waitFor();
-    expect(kit.complaints(), 'one for each rejected request').toHaveLength(2);
+    expect(kit.takeErrors(), 'one for each rejected request').toHaveLength(2);
   });
 
   it('gives the line numbers an opaque background for horizontal scrolling', async () => {
@@ -351,7 +351,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     if (first === undefined || second === undefined) throw new Error('the demo has two thresholds');
     const cause = { side: 'target', group: 'callers', cause: 'connect-refused', count: 9, example: 'ECONNREFUSED 127.0.0.1:1' } as const;
     const { requests: _, ...rest } = summary;
-    demo.tell({
+    demo.send({
       type: 'report',
       isOneMachine: true,
       summary: {

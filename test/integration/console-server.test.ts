@@ -9,14 +9,14 @@ import WebSocket from 'ws';
 import type { TimelineReport } from '../../node/report/summary-types.ts';
 import type { LogTail } from '../../node/runtime/node-status.ts';
 import type { LiveMessage, LiveState, PlanView, RunRow, ScenarioRow, SessionView, StartedRun } from '../../tools/console/protocol.ts';
-import { liveMessage } from '../../tools/console/schemas/live.ts';
+import { liveMessageSchema } from '../../tools/console/schemas/live.ts';
 import { API } from '../../tools/console/server/routes.ts';
-import { expectAsDescribed } from '../support/api-answers.ts';
-import { createSwarmKit, PATIENCE_MS, type Ran, type SwarmKit } from '../support/swarm-kit.ts';
+import { expectDocumentedResponse } from '../support/api-answers.ts';
+import { createSwarmHarness, PATIENCE_MS, type StartedCommand, type SwarmHarness } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 
-let kit: SwarmKit;
-let console_: Ran;
+let kit: SwarmHarness;
+let console_: StartedCommand;
 let origin: string;
 let operator: string;
 let reader: string;
@@ -40,7 +40,7 @@ async function ask(
     },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
-  if (path.startsWith('/api/')) expectAsDescribed(method, path, answer.status, await answer.clone().text());
+  if (path.startsWith('/api/')) expectDocumentedResponse(method, path, answer.status, await answer.clone().text());
   return answer;
 }
 const json = async <T>(path: string, init?: Parameters<typeof ask>[1]): Promise<T> =>
@@ -52,7 +52,7 @@ async function login(code: string): Promise<{ status: number; cookie: string }> 
 }
 
 beforeAll(async () => {
-  kit = await createSwarmKit();
+  kit = await createSwarmHarness();
   kit.scenario('mine', { holdS: 40 });
   writeFileSync(join(kit.folder, 'notes.yaml'), 'not: a scenario\n');
   mkdirSync(join(kit.folder, 'scenarios'));
@@ -148,7 +148,7 @@ describe('scripts', () => {
       const socket = new WebSocket(`${origin.replace('http', 'ws')}/api/v1/live`, { headers });
       socket.on('error', failed);
       socket.on('message', (bytes) => {
-        done(liveMessage.parse(JSON.parse(bytes.toString())) as LiveMessage);
+        done(liveMessageSchema.parse(JSON.parse(bytes.toString())) as LiveMessage);
         socket.close();
       });
     });
@@ -203,7 +203,7 @@ describe('a run', () => {
     const messages: LiveMessage[] = [];
     const socket = new WebSocket(`${origin.replace('http', 'ws')}/api/v1/live`, { headers: { cookie: reader, origin } });
     // The schema is strict, so an undocumented field fails the test.
-    socket.on('message', (bytes) => messages.push(liveMessage.parse(JSON.parse(bytes.toString())) as LiveMessage));
+    socket.on('message', (bytes) => messages.push(liveMessageSchema.parse(JSON.parse(bytes.toString())) as LiveMessage));
     const states = (): LiveState[] => messages.flatMap((message) => (message.type === 'state' ? [message.state] : []));
     await until('the console reports that there is no run', () => messages.some((message) => message.type === 'away'));
 
@@ -279,7 +279,7 @@ describe('a run', () => {
     const before = await json<StartedRun>('/api/v1/run');
     const messages: LiveMessage[] = [];
     const socket = new WebSocket(`${origin.replace('http', 'ws')}/api/v1/live`, { headers: { cookie: operator, origin } });
-    socket.on('message', (bytes) => messages.push(liveMessage.parse(JSON.parse(bytes.toString())) as LiveMessage));
+    socket.on('message', (bytes) => messages.push(liveMessageSchema.parse(JSON.parse(bytes.toString())) as LiveMessage));
     const has = (wanted: LiveMessage['type']): boolean => messages.some(({ type }) => type === wanted);
     await until('the last run is reported', () => has('report') && has('started'), PATIENCE_MS);
     messages.length = 0;

@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
 import type { StatusView } from '../../node/runtime/node-status.ts';
-import { createSwarmKit, nodeFolder, PATIENCE_MS, type Ran, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
+import { createSwarmHarness, nodeFolder, PATIENCE_MS, type StartedCommand, type SwarmHarness, seedFolder } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmKit();
+  kit = await createSwarmHarness();
 }, PATIENCE_MS);
 async function endAll(): Promise<void> {
   for (const line of kit.processes()) process.kill(Number(line.split(' ')[0]), 'SIGKILL');
@@ -21,7 +21,7 @@ afterAll(() => kit.close());
 
 const LONG = { holdS: 110 };
 
-async function running(name: string, ...flags: string[]): Promise<{ ran: Ran; folder: string }> {
+async function running(name: string, ...flags: string[]): Promise<{ ran: StartedCommand; folder: string }> {
   const ran = kit.start('run', kit.scenario(name, LONG), '--nodes', '2', ...flags);
   await until('the run folder exists', () => ran.err().includes('forming'), PATIENCE_MS);
   const folder = kit.runFolder();
@@ -68,7 +68,7 @@ describe('an operator', () => {
 
 // These tests share one run and depend on their order. Each leaves the run with two nodes that carry the whole load.
 describe('a run in progress', () => {
-  let shared: { ran: Ran; folder: string };
+  let shared: { ran: StartedCommand; folder: string };
   afterAll(endAll);
 
   it('accepts a node under load, which keeps its identity after a kill and restart', { timeout: PATIENCE_MS * 2 }, async () => {

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type FakeEc2, KEY_ID, startFakeEc2 } from '../support/clouds/ec2.ts';
-import { hasLibrary } from '../support/clouds/ec2-lab.ts';
+import { hasAwsSdk } from '../support/clouds/ec2-lab.ts';
 import { builtProgram } from '../support/shared-build.ts';
 
 const entry = await builtProgram();
@@ -47,7 +47,7 @@ describe('doctor --cloud', () => {
     expect(ended).toMatchObject({ code: 0, out: expect.stringContaining('ready to launch') });
   });
 
-  it.skipIf(!hasLibrary)('queries the provider and reports its findings for the region', async () => {
+  it.skipIf(!hasAwsSdk)('queries the provider and reports its findings for the region', async () => {
     const credentials = { AWS_ENDPOINT_URL_EC2: ec2.url, AWS_ACCESS_KEY_ID: KEY_ID, AWS_SECRET_ACCESS_KEY: 'x' };
     const ended = await doctor(['--cloud', 'aws:eu-central-1', '--json'], credentials);
     const [report] = JSON.parse(ended.out) as [{ cloud: string; region: string; findings: { name: string; isOk: boolean }[] }];
@@ -56,7 +56,7 @@ describe('doctor --cloud', () => {
     expect(ended.code).toBe(report.findings.every(({ isOk }) => isOk) ? 0 : 1);
   });
 
-  it.skipIf(!hasLibrary)('uses the configured region and proxy', async () => {
+  it.skipIf(!hasAwsSdk)('uses the configured region and proxy', async () => {
     const asked: string[] = [];
     // The endpoint URL is reachable only through this proxy.
     const proxy = createServer((request, response) => {

@@ -4,7 +4,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { RunInstancesInput, SendToEc2 } from '../../bootstrap/clouds/aws/shapes.ts';
 import { type FakeEc2, KEY_ID, startFakeEc2 } from '../support/clouds/ec2.ts';
-import { smallClient } from '../support/clouds/ec2-client.ts';
+import { minimalEc2Client } from '../support/clouds/ec2-client.ts';
 
 const region = 'us-east-1';
 const request: RunInstancesInput = {
@@ -25,7 +25,7 @@ describe('the fake EC2', () => {
   let send: SendToEc2;
   beforeEach(async () => {
     fake = await startFakeEc2();
-    send = smallClient({ url: fake.url, region, keyId: KEY_ID });
+    send = minimalEc2Client({ url: fake.url, region, keyId: KEY_ID });
   });
   afterEach(() => fake.close());
   const codeOf = (answer: Promise<unknown>): Promise<string> =>
@@ -97,7 +97,7 @@ describe('the fake EC2', () => {
     const unsigned = await fetch(fake.url, { method: 'POST', body: 'Action=DescribeAvailabilityZones&Version=2016-11-15' });
     expect([unsigned.status, await unsigned.text()]).toEqual([403, expect.stringContaining('MissingAuthenticationToken')]);
     const ask = (changes: object): Promise<string> =>
-      codeOf(smallClient({ url: fake.url, region, keyId: KEY_ID, ...changes })('DescribeAvailabilityZones', {}));
+      codeOf(minimalEc2Client({ url: fake.url, region, keyId: KEY_ID, ...changes })('DescribeAvailabilityZones', {}));
     expect(await ask({ keyId: 'AKIDSTRANGER' })).toBe('AuthFailure');
     expect(await ask({ region: 'mars-north-1' })).toBe('AuthFailure');
   });

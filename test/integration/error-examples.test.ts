@@ -10,12 +10,12 @@ import { brotliCompressSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocketServer } from 'ws';
 import type { EndpointType } from '../../node/endpoints/endpoint.ts';
-import { troubleOf } from '../../node/report/cause-words.ts';
+import { diagnoseError } from '../../node/report/cause-words.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 import type { ErrorCount } from '../../node/report/stats-types.ts';
 import { decodeWindow, encodeWindow } from '../../node/report/window-codec.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry.ts';
-import { createHarness } from '../compliance/endpoint-harness.ts';
+import { createEndpointHarness } from '../compliance/endpoint-harness.ts';
 import { makeWindow } from '../support/windows.ts';
 
 const types = await loadEndpointTypes();
@@ -41,7 +41,7 @@ async function closedPort(): Promise<string> {
 /** The first error of one endpoint, as a coordinator reads it from a window. */
 async function firstError(type: string, behavior: object): Promise<ErrorCount> {
   const endpointType = types.get(type) as EndpointType<unknown>;
-  const harness = await createHarness(endpointType, endpointType.options.parse(behavior), ['127.0.0.1:*']);
+  const harness = await createEndpointHarness(endpointType, endpointType.options.parse(behavior), ['127.0.0.1:*']);
   const running = harness.run(500);
   await vi.waitFor(() => expect(harness.errors, harness.broken.join()).not.toEqual([]), { timeout: 20_000, interval: 10 });
   running.abort('now');
@@ -58,7 +58,7 @@ const http = (url: string, request: object = {}, behavior: object = {}): Promise
   firstError('http', { think: '50ms', requests: [{ name: 'home', url, ...request }], ...behavior });
 const whep = (address: string): Promise<ErrorCount> =>
   firstError('webrtc', { whep: { url: `http://${address}/whep` }, subscribe: { only: 'audio' } });
-const diagnosisOf = (error: ErrorCount) => troubleOf({ ...error, example: 'reworded' });
+const diagnosisOf = (error: ErrorCount) => diagnoseError({ ...error, example: 'reworded' });
 
 describe('the diagnosis', () => {
   it.each<[string, (address: string) => Promise<ErrorCount>]>([
@@ -68,19 +68,19 @@ describe('the diagnosis', () => {
     ['webrtc', whep],
     ['h323', (address) => firstError('h323', { server: `h323:${address}`, call: 'echo' })],
   ])('of a closed port names the address: %s', async (_type, run) => {
-    const place = await closedPort();
-    const error = await run(place);
+    const address = await closedPort();
+    const error = await run(address);
     expect(error.fields).toMatchObject({ code: 'ECONNREFUSED' });
-    expect(diagnosisOf(error)).toMatchObject({ text: 'connection refused', place, isSilence: true });
+    expect(diagnosisOf(error)).toMatchObject({ text: 'connection refused', address, isNoResponse: true });
   });
 
   it('of a hung HTTP server names the request', async () => {
-    const place = await serve(() => {});
-    expect(diagnosisOf(await http(`http://${place}/`, { timeout: '1s' }))).toMatchObject({
+    const address = await serve(() => {});
+    expect(diagnosisOf(await http(`http://${address}/`, { timeout: '1s' }))).toMatchObject({
       text: 'request timed out',
-      place,
+      address,
       request: 'home',
-      deadRemedy: expect.stringContaining('hung'),
+      unresponsiveHint: expect.stringContaining('hung'),
     });
   });
 
@@ -93,19 +93,16 @@ describe('the diagnosis', () => {
     const socket = createSocket('udp4');
     await once(socket.bind(0, '127.0.0.1'), 'listening');
     onTestFinished(() => void socket.close());
-    const place = `127.0.0.1:${socket.address().port}`;
-    const error = await firstError('h323', { server: `h323:${place}`, call: 'echo', register: {}, timeouts: { ras: '100ms' } });
-    expect(diagnosisOf(error)).toMatchObject({ place, remedy: expect.stringContaining('UDP') });
+    const address = `127.0.0.1:${socket.address().port}`;
+    const error = await firstError('h323', { server: `h323:${address}`, call: 'echo', register: {}, timeouts: { ras: '100ms' } });
+    expect(diagnosisOf(error)).toMatchObject({ address, hint: expect.stringContaining('UDP') });
   });
 
   it('of a 404 suggests the WHEP path only for a WebRTC offer', async () => {
     const address = await respondWith(404, 'no such stream');
     const error = await whep(address);
-    expect([error.example, diagnosisOf(error).remedy]).toEqual([
-      'offer returned 404: no such stream',
-      expect.stringContaining('/NAME/whep'),
-    ]);
-    expect(diagnosisOf(await http(`http://${address}/`, { name: 'offer' })).remedy).not.toContain('whep');
+    expect([error.example, diagnosisOf(error).hint]).toEqual(['offer returned 404: no such stream', expect.stringContaining('/NAME/whep')]);
+    expect(diagnosisOf(await http(`http://${address}/`, { name: 'offer' })).hint).not.toContain('whep');
   });
 });
 
@@ -114,9 +111,9 @@ describe.each([
   ['the ws package', { compression: true }],
 ])('%s', (_name, client) => {
   it('reports a handshake without a response', async () => {
-    const place = await listen(createServer().on('upgrade', () => {}));
-    const error = await firstError('websocket', { url: `ws://${place}/`, connectTimeout: '1s', ...client });
-    expect(diagnosisOf(error)).toMatchObject({ text: 'no response to the WebSocket handshake', place });
+    const address = await listen(createServer().on('upgrade', () => {}));
+    const error = await firstError('websocket', { url: `ws://${address}/`, connectTimeout: '1s', ...client });
+    expect(diagnosisOf(error)).toMatchObject({ text: 'no response to the WebSocket handshake', address });
   });
 
   it.each<[string, RequestListener, string]>([
@@ -133,7 +130,7 @@ describe.each([
   ])('shows a rejected handshake whose body arrives %s', async (_when, listener, body) => {
     const error = await firstError('websocket', { url: `ws://${await serve(listener)}/?token=s3cr3t-value`, ...client });
     expect(error.example).toBe(`the WebSocket handshake returned 400${body}`);
-    expect(diagnosisOf(error).remedy).toContain('protocol: socket.io');
+    expect(diagnosisOf(error).hint).toContain('protocol: socket.io');
   });
 
   it('reports what arrived instead of the welcome message', async () => {

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
 import { needs } from '../support/parts.ts';
-import { counterOf, rateOf, startLab, trendOf, type WorkerLab } from '../support/worker-lab.ts';
+import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../support/worker-lab.ts';
 
 const examples = fileURLToPath(new URL('../../node/endpoints/examples/', import.meta.url));
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
@@ -21,7 +21,7 @@ afterEach(async () => {
 const python = needs('python3');
 const curl = needs('curl');
 const supervised = needs('python3', 'sipp');
-const causesOf = (lab: WorkerLab): string[] => [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
+const causesOf = (lab: WorkerHarness): string[] => [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
 
 async function listen(server: Server): Promise<number> {
   server.listen(0, '127.0.0.1');
@@ -36,7 +36,7 @@ interface Run {
   readonly gracefulStop?: string;
 }
 
-async function start(behavior: object, { endpoints = 1, forMs = '2s', gracefulStop = '1s' }: Run = {}): Promise<WorkerLab> {
+async function start(behavior: object, { endpoints = 1, forMs = '2s', gracefulStop = '1s' }: Run = {}): Promise<WorkerHarness> {
   const group = {
     type: 'exec',
     load: { endpoints, shape: [{ step: endpoints, for: forMs }] },
@@ -44,7 +44,7 @@ async function start(behavior: object, { endpoints = 1, forMs = '2s', gracefulSt
     behavior: { targets: ['127.0.0.1:9'], ...behavior },
   };
   const targets = (behavior as { targets?: string[] }).targets ?? ['127.0.0.1:9'];
-  const lab = await startLab({
+  const lab = await startWorkerHarness({
     scenario: JSON.stringify({ name: 'exec', groups: { programs: group } }),
     targets,
     scenarioFolder: examples,
@@ -53,7 +53,7 @@ async function start(behavior: object, { endpoints = 1, forMs = '2s', gracefulSt
   return lab;
 }
 
-async function run(behavior: object, how?: Run): Promise<WorkerLab> {
+async function run(behavior: object, how?: Run): Promise<WorkerHarness> {
   const lab = await start(behavior, how);
   await lab.runAll();
   return lab;
@@ -180,7 +180,7 @@ describe('process cleanup', () => {
     lab.grant(700);
     lab.load(lab.shards[0] as NonNullable<(typeof lab.shards)[0]>);
     await expect.poll(() => processesWith('988.').length, { timeout: 5000 }).toBeGreaterThan(0);
-    expect(await lab.said('stopped')).toMatchObject({ finished: false });
+    expect(await lab.waitForMessage('stopped')).toMatchObject({ finished: false });
     await expect.poll(() => processesWith('988.'), { timeout: 5000 }).toEqual([]);
   });
 });

@@ -19,17 +19,17 @@ import { builtProgram } from '../support/shared-build.ts';
 /** Clears the screen, forges a line, reverses the text direction, and starts a C1 sequence. */
 const EVIL = 'x\u001b[2J\u0007\nFORGED\r\u202ey\u009b1m';
 /** Anything that a terminal would interpret. The product's own lines end with a line feed, and color is off. */
-const OBEYED = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]|^\s*FORGED/m;
+const TERMINAL_CONTROLS = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]|^\s*FORGED/m;
 
 const entry = await builtProgram();
 const folder = mkdtempSync(join(tmpdir(), 'quilt-foreign-'));
 let control: ControlServer;
 
 /** Keys with enumerated values, which never hold user-defined text. */
-const CLOSED = new Set(['kind', 'unit', 'state', 'level', 'verdict', 'exit', 'end', 'code', 'side', 'role', 'type', 'vendor']);
+const ENUM_KEYS = new Set(['kind', 'unit', 'state', 'level', 'verdict', 'exit', 'end', 'code', 'side', 'role', 'type', 'vendor']);
 /** Appends the hostile text to every free-form string in a document. */
 function poisoned(value: unknown, key = ''): unknown {
-  if (typeof value === 'string') return CLOSED.has(key) ? value : value + EVIL;
+  if (typeof value === 'string') return ENUM_KEYS.has(key) ? value : value + EVIL;
   if (Array.isArray(value)) return value.map((each) => poisoned(each, key));
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, poisoned(each, name)]));
@@ -100,7 +100,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-async function said(...args: string[]): Promise<string> {
+async function outputOf(...args: string[]): Promise<string> {
   const env = { ...process.env, XDG_STATE_HOME: folder, PATH: [join(folder, 'bin'), process.env.PATH].join(delimiter) };
   const child = spawn(process.execPath, [entry, ...args], { cwd: folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
   return (await Promise.all([text(child.stdout), text(child.stderr)])).join('');
@@ -126,17 +126,17 @@ it.concurrent.each<[string, string[], string]>([
   ['prices', ['--refresh', EVIL], 'no price table'],
   [`verb${EVIL}`, [], 'unknown command'],
   ['run', [`--flag${EVIL}`], 'unknown option'],
-])('%s %j', { timeout: 60_000 }, async (verb, args, word) => {
-  const shown = await said(verb, ...args);
+])('%s %j', { timeout: 60_000 }, async (command, args, word) => {
+  const shown = await outputOf(command, ...args);
   expect(shown).toContain(word);
-  expect(shown).not.toMatch(OBEYED);
+  expect(shown).not.toMatch(TERMINAL_CONTROLS);
 });
 
 it('the summary of a run', () => {
   const lines = renderSummary(summary, { color: false, columns: 120 });
   expect(lines.length).toBeGreaterThan(30);
   lines.push(...renderCompactSummary(summary, { color: false, columns: 120 }));
-  expect(lines.filter((line) => OBEYED.test(line) || line.includes('\n'))).toEqual([]);
+  expect(lines.filter((line) => TERMINAL_CONTROLS.test(line) || line.includes('\n'))).toEqual([]);
 });
 
 const ticket = `quilt2-${randomBytes(240).toString('base64url')}`;
@@ -161,7 +161,7 @@ it.concurrent.each([
   ['prices', '--refresh', ticket],
   ['console', ticket],
 ])('%s does not echo a ticket', { timeout: 60_000 }, async (...args) => {
-  const shown = await said(...args);
+  const shown = await outputOf(...args);
   expect(shown).not.toBe('');
   // Not even a part of it may appear.
   expect(shown).not.toContain(ticket.slice(60, 120));

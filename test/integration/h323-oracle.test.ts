@@ -5,11 +5,17 @@
 
 import { beforeAll, describe, expect, test } from 'vitest';
 import { NodeTcp } from '../../node/h323/tcp.ts';
-import type { Procedures } from '../../node/h323/types.ts';
+import type { H323Procedures } from '../../node/h323/types.ts';
 import type { TargetOptions } from '../../tools/target/options.ts';
 import { startTarget } from '../../tools/target/target.ts';
 import { PEER_MESSAGES } from '../support/h323-peer.ts';
-import { type Decoded, decodeByTshark, type Recorded, recordingTcp, recordingUdp } from '../support/h323-recording.ts';
+import {
+  type DecodedH323Message,
+  decodeWithTshark,
+  type RecordedH323Message,
+  recordingTcp,
+  recordingUdp,
+} from '../support/h323-recording.ts';
 import { needs } from '../support/parts.ts';
 import {
   dial,
@@ -25,8 +31,8 @@ import {
 } from '../support/target-h323-client.ts';
 import { until } from '../support/until.ts';
 
-interface Story {
-  readonly procedures: Procedures;
+interface CallCase {
+  readonly procedures: H323Procedures;
   readonly target?: Partial<TargetOptions>;
   readonly audio?: string;
   readonly video?: string;
@@ -62,7 +68,7 @@ const RAS = [
   '>disengageRequest >unregistrationRequest <unregistrationConfirm',
 ];
 
-const STORIES: Readonly<Record<string, Story>> = {
+const CALL_CASES: Readonly<Record<string, CallCase>> = {
   'slow start': {
     procedures: SLOW,
     orders: SLOW_START,
@@ -109,8 +115,8 @@ const STORIES: Readonly<Record<string, Story>> = {
   },
 };
 
-async function record(name: string, story: Story): Promise<Recorded[]> {
-  const messages: Recorded[] = [];
+async function record(name: string, story: CallCase): Promise<RecordedH323Message[]> {
+  const messages: RecordedH323Message[] = [];
   // Media is off, so nothing is sent to the ports that the caller advertises.
   const target = await startTarget({ sip: 'off', h323Port: 0, sipMedia: 'none', sipAnswerDelayMs: 0, ...story.target });
   const sockets = { tcp: recordingTcp(new NodeTcp(HOST), name, messages), network: recordingUdp(udpNetwork(), name, messages) };
@@ -140,14 +146,15 @@ async function record(name: string, story: Story): Promise<Recorded[]> {
 
 const INFO = '_ws.col.Info';
 const FINDINGS = ['_ws.malformed', '_ws.expert.message'];
-const namesOf = ({ fields }: Decoded): string[] => fields[INFO]!.replace(/\(.*?\)|generic[A-Z]\w+/g, '').match(/\b[a-z]\w+/g) ?? [];
+const namesOf = ({ fields }: DecodedH323Message): string[] =>
+  fields[INFO]!.replace(/\(.*?\)|generic[A-Z]\w+/g, '').match(/\b[a-z]\w+/g) ?? [];
 
 const tshark = needs('tshark');
 describe.skipIf(tshark.isMissing)(tshark.title('tshark'), () => {
-  let decoded: Decoded[];
+  let decoded: DecodedH323Message[];
 
   beforeAll(async () => {
-    const ours = await Promise.all(Object.entries(STORIES).map(([name, story]) => record(name, story)));
+    const ours = await Promise.all(Object.entries(CALL_CASES).map(([name, story]) => record(name, story)));
     const peer = { host: '127.0.0.2', port: 1721 };
     const theirs = PEER_MESSAGES.values().map(({ layer, hex }) => ({
       story: 'peer',
@@ -156,29 +163,30 @@ describe.skipIf(tshark.isMissing)(tshark.title('tshark'), () => {
       peer,
       bytes: Buffer.from(hex, 'hex'),
     }));
-    const cut: Recorded = {
+    const cut: RecordedH323Message = {
       story: 'cut',
       layer: 'h245',
       isSent: false,
       peer,
       bytes: Buffer.from(PEER_MESSAGES.get('olc')!.hex.slice(0, 20), 'hex'),
     };
-    const asked = new Set(Object.values(STORIES).flatMap(({ values = {} }) => Object.keys(values)));
-    decoded = decodeByTshark([...ours.flat(), ...theirs, cut], [INFO, 'frame.protocols', ...FINDINGS, ...asked]);
+    const asked = new Set(Object.values(CALL_CASES).flatMap(({ values = {} }) => Object.keys(values)));
+    decoded = decodeWithTshark([...ours.flat(), ...theirs, cut], [INFO, 'frame.protocols', ...FINDINGS, ...asked]);
   }, 120_000);
 
   test('decodes every message as H.225.0 or H.245, and flags only the deliberately truncated one', () => {
-    const isGood = ({ fields }: Decoded) => /h2[24]5/.test(fields['frame.protocols']!) && FINDINGS.every((field) => fields[field] === '');
+    const isGood = ({ fields }: DecodedH323Message) =>
+      /h2[24]5/.test(fields['frame.protocols']!) && FINDINGS.every((field) => fields[field] === '');
     expect(decoded.filter((each) => !isGood(each)).map(({ story, fields }) => `${story}: ${Object.values(fields).join(' ')}`)).toEqual([
       expect.stringMatching(/^cut: .*:h245/),
     ]);
   });
 
-  test.each(Object.entries(STORIES))('%s', (name, { orders, hasOwnH245 = false, values = {} }) => {
+  test.each(Object.entries(CALL_CASES))('%s', (name, { orders, hasOwnH245 = false, values = {} }) => {
     const messages = decoded.filter(({ story }) => story === name);
-    const told = messages.flatMap((message) => namesOf(message).map((word) => `${message.isSent ? '>' : '<'}${word} `)).join('');
-    for (const order of [...EVERY_CALL, ...orders]) expect(told).toMatch(new RegExp(`${order.replaceAll(' ', ' .*')} `));
-    expect(told).not.toMatch(/Reject|NotUnderstood|NotSupported/);
+    const sequence = messages.flatMap((message) => namesOf(message).map((word) => `${message.isSent ? '>' : '<'}${word} `)).join('');
+    for (const order of [...EVERY_CALL, ...orders]) expect(sequence).toMatch(new RegExp(`${order.replaceAll(' ', ' .*')} `));
+    expect(sequence).not.toMatch(/Reject|NotUnderstood|NotSupported/);
     expect(messages.some(({ layer }) => layer === 'h245')).toBe(hasOwnH245);
     for (const [field, wanted] of Object.entries(values)) {
       expect(messages.flatMap(({ fields }) => fields[field]!.split(','))).toEqual(expect.arrayContaining([...wanted]));

@@ -11,7 +11,7 @@ import { watchHls } from '../support/live/own-viewer.ts';
 import { needs } from '../support/parts.ts';
 
 const FIRST_FRAME_MS = 1500;
-const STANDSTILL_MS = 2000;
+const STALL_MS = 2000;
 const LATENCY_MS = 2000;
 
 const parts = needs('chromium');
@@ -41,7 +41,7 @@ describe.skipIf(parts.isMissing)(parts.title('a viewer matches hls.js'), () => {
     expect([ours.rates.at(-1), theirs.levels.at(-1)?.height]).toEqual([bps, height]);
     const still = theirs.stalls.reduce((sum, { lengthMs }) => sum + lengthMs, 0);
     const stoodMs = ours.stallsMs.reduce((sum, forMs) => sum + forMs, 0);
-    expect(Math.abs(stoodMs - still)).toBeLessThan(STANDSTILL_MS);
+    expect(Math.abs(stoodMs - still)).toBeLessThan(STALL_MS);
     expect(stoodMs > 0).toBe(kbps === 250);
     expect(Math.abs((ours.latencyMs ?? 0) - (theirs.latencyMs ?? 0))).toBeLessThan(LATENCY_MS);
   });

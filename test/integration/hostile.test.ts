@@ -13,9 +13,9 @@ import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { decodeTicket, type Ticket } from '../../bootstrap/ticket.ts';
 import { wallNowMs } from '../../node/adapters/clock.ts';
 import { type Identity, makeIdentity } from '../../node/adapters/identity.ts';
-import { createHost, type Host } from '../../node/adapters/mesh/host.ts';
+import { createHost, type Libp2pHost } from '../../node/adapters/mesh/host.ts';
 import { DEFAULT_MESH_LIMITS } from '../../node/adapters/mesh/limits.ts';
-import type { Entry, EntryBodies, EntryDraft, EntryKind, Message, Order } from '../../node/core/messages.ts';
+import type { Entry, EntryBodies, EntryDraft, EntryKind, Message, OperatorCommand } from '../../node/core/messages.ts';
 import type { DeliveryMessage, ProvenFrame } from '../../node/delivery/messages.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { encodeWindow } from '../../node/report/window-codec.ts';
@@ -26,26 +26,26 @@ import { encodeDelivery } from '../../node/wire/delivery-codec.ts';
 import { createProver, ed25519Keys } from '../../node/wire/delivery-proofs.ts';
 import { createEntryCodec } from '../../node/wire/entry-codec.ts';
 import { createMessageCodec } from '../../node/wire/message-codec.ts';
-import { signOrder } from '../../node/wire/order-codec.ts';
-import { createSwarmKit, PATIENCE_MS, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
+import { signCommand } from '../../node/wire/order-codec.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness, seedFolder } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 import { expectPassed } from '../support/verdicts.ts';
 
-const RUBBISH = randomBytes(10 * 1024 * 1024);
-const SLOW_STRANGERS = 40;
+const GARBAGE = randomBytes(10 * 1024 * 1024);
+const SLOW_CLIENTS = 40;
 const FLOOD_MESSAGES = 5000;
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 const cleanups: (() => unknown)[] = [];
 beforeAll(async () => {
-  kit = await createSwarmKit();
+  kit = await createSwarmHarness();
 }, PATIENCE_MS);
 afterEach(async () => {
   await Promise.all(cleanups.splice(0).map((cleanup) => cleanup()));
 });
 afterAll(() => kit.close());
 
-function talkTo(where: number | string, bytes: Uint8Array | string): Socket {
+function sendRaw(where: number | string, bytes: Uint8Array | string): Socket {
   const socket = typeof where === 'number' ? connect(where, '127.0.0.1') : connect(where);
   socket.on('error', () => {});
   socket.write(bytes);
@@ -53,7 +53,7 @@ function talkTo(where: number | string, bytes: Uint8Array | string): Socket {
   return socket;
 }
 
-async function insider({ swarmKey, swarmId }: Ticket, seed: Uint8Array, addresses: readonly string[]): Promise<Host> {
+async function insider({ swarmKey, swarmId }: Ticket, seed: Uint8Array, addresses: readonly string[]): Promise<Libp2pHost> {
   const topics = ['entries', 'heartbeats'].map((topic) => `quilt/2/${swarmId}/${topic}`);
   const init = { privateKey: seed, swarmKey, swarmId, listen: [], seeds: [], handlers: undefined as never };
   const host = await createHost(init, { ...DEFAULT_MESH_LIMITS, gossipBytesMax: 64 * 1024 * 1024 }, topics, {});
@@ -67,12 +67,12 @@ async function insider({ swarmKey, swarmId }: Ticket, seed: Uint8Array, addresse
 }
 
 /** Sends the chunks to every connected peer on a stream of the protocol. Resets and backpressure are expected. */
-async function say(host: Host, protocol: string, chunks: readonly Uint8Array[]): Promise<void> {
-  const sayTo = async (connection: Connection): Promise<void> => {
+async function sendToAll(host: Libp2pHost, protocol: string, chunks: readonly Uint8Array[]): Promise<void> {
+  const sendTo = async (connection: Connection): Promise<void> => {
     const stream = await connection.newStream(protocol);
     for (const chunk of chunks) if (!stream.send(chunk)) await stream.onDrain({ signal: AbortSignal.timeout(1000) });
   };
-  await Promise.allSettled(host.getConnections().map(sayTo));
+  await Promise.allSettled(host.getConnections().map(sendTo));
 }
 
 const framed = (bytes: Uint8Array): Uint8Array => {
@@ -87,7 +87,7 @@ function hostileEntries({ swarmId }: Ticket, status: StatusView): { entries: Ent
   const codec = createEntryCodec(swarmId);
   const other = makeIdentity();
   const runId = status.runId ?? '';
-  const order = (what: Order) => signOrder(swarmId, what, (bytes) => other.sign(bytes));
+  const order = (what: OperatorCommand) => signCommand(swarmId, what, (bytes) => other.sign(bytes));
   const entries: Entry[] = [];
   const write = <K extends EntryKind>(kind: K, body: EntryBodies[K], over: Partial<Entry> = {}): Entry => {
     const last = entries.at(-1);
@@ -147,7 +147,7 @@ function hostileMessages(status: StatusView): Message[] {
   ];
 }
 
-async function attackLog(host: Host, ticket: Ticket, status: StatusView): Promise<void> {
+async function attackLog(host: Libp2pHost, ticket: Ticket, status: StatusView): Promise<void> {
   const { swarmId } = ticket;
   const entryCodec = createEntryCodec(swarmId);
   const codec = createMessageCodec(entryCodec);
@@ -157,19 +157,19 @@ async function attackLog(host: Host, ticket: Ticket, status: StatusView): Promis
     encode({ v: 2, type: 'entries', entries: [createEntryCodec('another-swarm').encode(foreign)] }),
   ];
   const heartbeat = encode({ v: 2, type: 'heartbeat', term: 999_999, heartbeat: 1e9, swarmMs: 0 });
-  const rubbish = RUBBISH.subarray(0, 1000);
-  await say(
+  const garbage = GARBAGE.subarray(0, 1000);
+  await sendToAll(
     host,
     `/quilt/2/${swarmId}/direct`,
-    [...parcels, ...hostileMessages(status).map((message) => codec.encodeMessage(message)), heartbeat, rubbish].map(framed),
+    [...parcels, ...hostileMessages(status).map((message) => codec.encodeMessage(message)), heartbeat, garbage].map(framed),
   );
-  for (const bytes of [...parcels, rubbish]) await host.services.gossip.publish(`quilt/2/${swarmId}/entries`, bytes);
-  for (const bytes of [heartbeat, parcels[0] ?? rubbish, rubbish])
+  for (const bytes of [...parcels, garbage]) await host.services.gossip.publish(`quilt/2/${swarmId}/entries`, bytes);
+  for (const bytes of [heartbeat, parcels[0] ?? garbage, garbage])
     await host.services.gossip.publish(`quilt/2/${swarmId}/heartbeats`, bytes);
 }
 
-async function attackStreams(host: Host, { swarmId }: Ticket): Promise<void> {
-  const stop = signOrder(swarmId, { order: 'stop', runId: 'x', mode: 'now', reason: 'x' }, (bytes) => makeIdentity().sign(bytes));
+async function attackStreams(host: Libp2pHost, { swarmId }: Ticket): Promise<void> {
+  const stop = signCommand(swarmId, { order: 'stop', runId: 'x', mode: 'now', reason: 'x' }, (bytes) => makeIdentity().sign(bytes));
   const asks = [
     'null',
     '{}',
@@ -178,11 +178,11 @@ async function attackStreams(host: Host, { swarmId }: Ticket): Promise<void> {
     `{"ask":"order","order":"${Buffer.from(encode(stop)).toString('base64')}"}`,
     '{"ask":"order","order":"9g=="}',
   ];
-  for (const ask of asks) await say(host, `/quilt/2/${swarmId}/control`, [framed(Buffer.from(ask))]);
-  await say(host, `/quilt/2/${swarmId}/blob`, [framed(Buffer.from('../../operator.key'))]);
+  for (const ask of asks) await sendToAll(host, `/quilt/2/${swarmId}/control`, [framed(Buffer.from(ask))]);
+  await sendToAll(host, `/quilt/2/${swarmId}/blob`, [framed(Buffer.from('../../operator.key'))]);
   const ours = ['direct', 'delivery', 'control', 'blob'].map((name) => `/quilt/2/${swarmId}/${name}`);
   const libraries = ['/meshsub/1.2.0', '/ipfs/id/1.0.0', '/libp2p/circuit/relay/0.2.0/hop'];
-  await Promise.all([...ours, ...libraries].map((protocol) => say(host, protocol, [RUBBISH])));
+  await Promise.all([...ours, ...libraries].map((protocol) => sendToAll(host, protocol, [GARBAGE])));
 }
 
 /**
@@ -190,7 +190,7 @@ async function attackStreams(host: Host, { swarmId }: Ticket): Promise<void> {
  * The member never reports its status, so it is assigned no load.
  */
 async function attackDelivery(
-  host: Host,
+  host: Libp2pHost,
   me: Identity,
   { swarmId }: Ticket,
   status: StatusView,
@@ -200,7 +200,7 @@ async function attackDelivery(
   const capabilities = { types: [], cores: 1, memoryMb: 1, capacityMillicores: 0, labels: {} };
   const body = { incarnation: 1, voter: false, role: 'load' as const, capabilities, addresses: [], version: '99' };
   const hello = entryCodec.seal({ author: me.nodeId, seq: 1, prev: '', lamport: 1, kind: 'hello', body }, (hash) => me.sign(hash));
-  await say(host, `/quilt/2/${swarmId}/direct`, createMessageCodec(entryCodec).encodeEntries([hello], 1e6).map(framed));
+  await sendToAll(host, `/quilt/2/${swarmId}/direct`, createMessageCodec(entryCodec).encodeEntries([hello], 1e6).map(framed));
   await isKnown();
 
   const health = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
@@ -222,17 +222,17 @@ async function attackDelivery(
     { ...own, last: 2, frames: [{ ...frame(1, 'forged'), number: 2 }] },
   ];
   const flood = Buffer.concat(new Array<Uint8Array>(FLOOD_MESSAGES).fill(framed(encodeDelivery(own))));
-  await say(host, `/quilt/2/${swarmId}/delivery`, [...[...messages.map(encodeDelivery), Uint8Array.of(0, 9)].map(framed), flood]);
+  await sendToAll(host, `/quilt/2/${swarmId}/delivery`, [...[...messages.map(encodeDelivery), Uint8Array.of(0, 9)].map(framed), flood]);
 }
 
 function attackSockets(ports: readonly number[], controlPath: string): void {
   for (const port of ports) {
-    talkTo(port, RUBBISH);
-    talkTo(port, 'GET / HTTP/1.1\r\n\r\n');
-    for (let index = 0; index < SLOW_STRANGERS; index++) talkTo(port, 'x');
+    sendRaw(port, GARBAGE);
+    sendRaw(port, 'GET / HTTP/1.1\r\n\r\n');
+    for (let index = 0; index < SLOW_CLIENTS; index++) sendRaw(port, 'x');
   }
-  for (const text of [RUBBISH, 'null\n', '{"ask":"dance"}\n', `{"ask":"order","order":"${'A'.repeat(3_000_000)}"}\n`, '{"ask":'])
-    talkTo(controlPath, text);
+  for (const text of [GARBAGE, 'null\n', '{"ask":"dance"}\n', `{"ask":"order","order":"${'A'.repeat(3_000_000)}"}\n`, '{"ask":'])
+    sendRaw(controlPath, text);
 }
 
 it('passes under attack and counts the rejections', { timeout: PATIENCE_MS * 2 }, async () => {

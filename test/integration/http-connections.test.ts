@@ -9,7 +9,7 @@ import { setImmediate } from 'node:timers/promises';
 import { createServer as createTlsServer } from 'node:tls';
 import { afterEach, describe, expect, it } from 'vitest';
 import { selfSigned } from '../../tools/self-signed.ts';
-import { counterOf, rateOf, startLab, trendOf, type WorkerLab } from '../support/worker-lab.ts';
+import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../support/worker-lab.ts';
 
 const closing: (() => unknown)[] = [];
 afterEach(async () => {
@@ -28,10 +28,10 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-async function run(behavior: object, port: number): Promise<WorkerLab> {
+async function run(behavior: object, port: number): Promise<WorkerHarness> {
   const load = { endpoints: 1, shape: [{ step: 1, for: '10s' }] };
   const scenario = JSON.stringify({ name: 'lab', groups: { users: { type: 'http', load, gracefulStop: '1s', behavior } } });
-  const lab = await startLab({ scenario, targets: [`127.0.0.1:${port}`] });
+  const lab = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
   closing.push(() => lab.close());
   await lab.runAll();
   return lab;
@@ -40,7 +40,7 @@ async function run(behavior: object, port: number): Promise<WorkerLab> {
 const OK = 'HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok';
 
 /** Responds to the first request on each connection. `next.answered` runs after that response, and `next.asked` handles later requests. */
-function answerOnce(next: { readonly answered?: (socket: Socket) => void; readonly asked?: (socket: Socket) => void }): {
+function respondOnce(next: { readonly answered?: (socket: Socket) => void; readonly asked?: (socket: Socket) => void }): {
   readonly onSocket: (socket: Socket) => void;
   readonly asked: () => number;
 } {
@@ -75,7 +75,7 @@ describe.each(['http', 'https'])('%s', (scheme) => {
   const call = (port: number, method: string) => ({ url: `${scheme}://127.0.0.1:${port}/`, method, think: '100ms', repeat: 4 });
 
   it.each(['per-endpoint', 'shared'])('resends a request that races with a closing connection: %s', async (connections) => {
-    const { onSocket, asked } = answerOnce({ answered: closeUnseen });
+    const { onSocket, asked } = respondOnce({ answered: closeUnseen });
     const port = await listenTo(onSocket);
     const lab = await run({ repeat: 1, insecureTls: true, connections, requests: [{ ...call(port, 'POST'), text: 'x' }] }, port);
     expect(lab.errors()).toEqual([]);
@@ -89,7 +89,7 @@ describe.each(['http', 'https'])('%s', (scheme) => {
     ['GET', 10],
     ['GET', 50],
   ])('does not resend a request that the server received: %s, closed after %i ms', async (method, ms) => {
-    const { onSocket, asked } = answerOnce({
+    const { onSocket, asked } = respondOnce({
       asked: (socket) => void (ms === 0 ? socket.destroy() : setTimeout(() => socket.destroy(), ms)),
     });
     const port = await listenTo(onSocket);
@@ -105,7 +105,7 @@ it.each([
   ['POST', 0],
 ])('treats a bare reset after the known idle timeout as an idle close, for idempotent methods only: %s', async (method, resent) => {
   let isSeen = false;
-  const { onSocket } = answerOnce({
+  const { onSocket } = respondOnce({
     answered(socket) {
       if (!isSeen) setTimeout(() => socket.destroy(), 20);
       isSeen = true;

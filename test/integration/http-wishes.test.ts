@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
 import { needs } from '../support/parts.ts';
-import { counterOf, rateOf, startLab, type WorkerLab } from '../support/worker-lab.ts';
+import { counterOf, rateOf, startWorkerHarness, type WorkerHarness } from '../support/worker-lab.ts';
 
 const need = needs('openssl');
 const closing: (() => unknown)[] = [];
@@ -38,10 +38,10 @@ async function serve(handler: Handler, tls?: object): Promise<number> {
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-http-'));
 
-async function run(behavior: object, ports: readonly number[], endpoints = 1, forMs = '20s'): Promise<WorkerLab> {
+async function run(behavior: object, ports: readonly number[], endpoints = 1, forMs = '20s'): Promise<WorkerHarness> {
   const load = { endpoints, shape: [{ step: endpoints, for: forMs }] };
   const groups = { users: { type: 'http', load, gracefulStop: '1s', behavior: { repeat: 1, ...behavior } } };
-  const lab = await startLab({
+  const lab = await startWorkerHarness({
     scenario: JSON.stringify({ name: 'lab', seed: 7, groups }),
     targets: ports.map((port) => `127.0.0.1:${port}`),
     scenarioFolder: folder,

@@ -4,14 +4,14 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { counterOf, rateOf, startLab, trendOf, type WorkerLab } from '../support/worker-lab.ts';
+import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../support/worker-lab.ts';
 
 let server: Server;
 let port = 0;
 let seen: { method: string; url: string; body: string; headers: IncomingMessage['headers'] }[] = [];
-let lab: WorkerLab | null = null;
+let lab: WorkerHarness | null = null;
 
-function answer(request: IncomingMessage, response: ServerResponse, body: string): void {
+function respond(request: IncomingMessage, response: ServerResponse, body: string): void {
   const { pathname } = new URL(request.url ?? '/', 'http://x');
   if (pathname === '/login') {
     response.setHeader('set-cookie', ['session=abc123; Path=/; HttpOnly', 'old=1; Max-Age=0']);
@@ -37,7 +37,7 @@ beforeAll(async () => {
     });
     request.on('end', () => {
       seen.push({ method: request.method ?? '', url: request.url ?? '', body, headers: request.headers });
-      answer(request, response, body);
+      respond(request, response, body);
     });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -53,7 +53,7 @@ afterAll(() => {
   server.close();
 });
 
-async function run(behavior: object, { endpoints = 1, forMs = '10s' } = {}): Promise<WorkerLab> {
+async function run(behavior: object, { endpoints = 1, forMs = '10s' } = {}): Promise<WorkerHarness> {
   const group = {
     type: 'http',
     load: { endpoints, shape: [{ step: endpoints, for: forMs }] },
@@ -61,7 +61,7 @@ async function run(behavior: object, { endpoints = 1, forMs = '10s' } = {}): Pro
     behavior: { baseUrl: `http://127.0.0.1:${port}`, ...behavior },
   };
   const scenario = JSON.stringify({ name: 'lab', groups: { users: group } });
-  lab = await startLab({ scenario, targets: [`127.0.0.1:${port}`] });
+  lab = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
   await lab.runAll();
   return lab;
 }
@@ -156,7 +156,7 @@ it('rejects a target that is not in the manifest before sending anything', async
       },
     },
   });
-  await expect(startLab({ scenario, targets: ['127.0.0.1:1'] })).rejects.toThrow(/not among the run's targets/);
+  await expect(startWorkerHarness({ scenario, targets: ['127.0.0.1:1'] })).rejects.toThrow(/not among the run's targets/);
   expect(seen).toHaveLength(0);
 });
 

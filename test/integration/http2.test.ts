@@ -6,7 +6,7 @@ import { createServer as createTlsServer } from 'node:https';
 import { type AddressInfo, createServer as createSocketServer, type Socket } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import { selfSigned } from '../../tools/self-signed.ts';
-import { counterOf, rateOf, startLab, trendOf, type WorkerLab } from '../support/worker-lab.ts';
+import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../support/worker-lab.ts';
 
 const closing: (() => unknown)[] = [];
 afterEach(async () => {
@@ -25,11 +25,11 @@ async function listen(server: Http2Server | ReturnType<typeof createTlsServer>):
   return (server.address() as AddressInfo).port;
 }
 
-async function run(behavior: object, port: number, endpoints = 1): Promise<WorkerLab> {
+async function run(behavior: object, port: number, endpoints = 1): Promise<WorkerHarness> {
   const load = { endpoints, shape: [{ step: endpoints, for: '10s' }] };
   const common = { repeat: 1, insecureTls: true, http2: true, ...behavior };
   const scenario = JSON.stringify({ name: 'lab', groups: { users: { type: 'http', load, gracefulStop: '1s', behavior: common } } });
-  const lab = await startLab({ scenario, targets: [`127.0.0.1:${port}`] });
+  const lab = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
   closing.push(() => lab.close());
   await lab.runAll();
   return lab;
@@ -186,8 +186,8 @@ const settings = '000000040000000000';
 const answered = '00000101050000000188';
 
 it('abandons a connection that the server keeps open after GOAWAY', async () => {
-  const goodbye = '0000080700000000000000000100000000';
-  const { port, asked } = await script([settings + answered + goodbye]);
+  const goaway = '0000080700000000000000000100000000';
+  const { port, asked } = await script([settings + answered + goaway]);
   const request = { url: `http://127.0.0.1:${port}/`, repeat: 3, think: '20ms', timeout: '1s' };
   const lab = await run({ http2: 'prior-knowledge', requests: [request] }, port);
   expect([lab.errors(), counterOf(lab.metric('http_reqs')), asked()]).toEqual([[], 3, 3]);

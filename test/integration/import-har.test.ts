@@ -10,7 +10,7 @@ import { afterAll, expect, it } from 'vitest';
 import { importScenario } from '../../scenarios/import-scenario.ts';
 import { launchChromium } from '../support/chromium.ts';
 import { needs } from '../support/parts.ts';
-import { counterOf, rateOf, startLab } from '../support/worker-lab.ts';
+import { counterOf, rateOf, startWorkerHarness } from '../support/worker-lab.ts';
 
 const need = needs('chromium');
 const closing: (() => unknown)[] = [];
@@ -98,7 +98,7 @@ it.skipIf(need.isMissing)(need.title('replays a journey that Chromium recorded')
     .replace(/endpoints: \d+/, 'endpoints: 1')
     .replace('over: 6s', 'over: 1ms')
     .replace(/( +)cookies: true/, '$&\n$1repeat: 1');
-  const lab = await startLab({ scenario, targets: [`127.0.0.1:${port}`] });
+  const lab = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
   closing.push(() => lab.close());
   await lab.runAll();
   expect(lab.errors()).toEqual([]);

@@ -8,13 +8,13 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
 import type { StatusView } from '../../node/runtime/node-status.ts';
 import { long } from '../support/parts.ts';
-import { createSwarmKit, nodeFolder, PATIENCE_MS, type Ran, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
+import { createSwarmHarness, nodeFolder, PATIENCE_MS, type StartedCommand, type SwarmHarness, seedFolder } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 import { expectLoadMissing, expectPassed, summaryIn } from '../support/verdicts.ts';
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmKit();
+  kit = await createSwarmHarness();
 }, PATIENCE_MS);
 afterEach(async () => {
   for (const line of kit.processes()) process.kill(Number(line.split(' ')[0]), 'SIGKILL');
@@ -23,7 +23,7 @@ afterEach(async () => {
 afterAll(() => kit.close());
 
 /** Starts `run`, waits until the load is running, and returns the run folder. */
-async function running(ran: () => Ran): Promise<{ ran: Ran; folder: string }> {
+async function running(ran: () => StartedCommand): Promise<{ ran: StartedCommand; folder: string }> {
   const started = ran();
   await until('the run folder exists', () => started.err().includes('forming'), PATIENCE_MS);
   const folder = kit.runFolder();
@@ -43,7 +43,7 @@ async function ordinaryNode(folder: string): Promise<string> {
 async function separate(
   policy: 'terminate' | 'reelect',
   name = policy as string,
-): Promise<{ seed: Ran; joined: Ran[]; folders: string[] }> {
+): Promise<{ seed: StartedCommand; joined: StartedCommand[]; folders: string[] }> {
   const scenario = kit.scenario(`coordinator-${policy}`, { holdS: 25 });
   const flags = ['--listen', '/ip4/127.0.0.1/tcp/0', '--scenario', scenario, '--on-coordinator-loss', policy];
   const seed = kit.start('seed', '--expect-nodes', '2', '--data', join(kit.folder, `${name}-seed`), ...flags);
@@ -118,7 +118,11 @@ describe('kill -9', () => {
   });
 
   /** Kills the current coordinator and returns the survivors. */
-  async function killCoordinator({ seed, joined, folders }: Awaited<ReturnType<typeof separate>>): Promise<{ ran: Ran; folder: string }[]> {
+  async function killCoordinator({
+    seed,
+    joined,
+    folders,
+  }: Awaited<ReturnType<typeof separate>>): Promise<{ ran: StartedCommand; folder: string }[]> {
     const status = await kit.status(folders[0]!);
     const coordinator = status?.nodes.find(({ node }) => node === status.coordinator)?.name;
     const index = coordinator === 'seed' ? -1 : Number(coordinator?.slice(1));
@@ -169,7 +173,7 @@ describe('kill -9', () => {
 
   it('of a majority of the voters leaves the delivered windows in the report of the last voter', { timeout: PATIENCE_MS * 2 }, async () => {
     const { seed, joined, folders } = await separate('terminate', 'majority');
-    const [survivor, victim] = joined as [Ran, Ran];
+    const [survivor, victim] = joined as [StartedCommand, StartedCommand];
     // The survivor's own view, built from the coordinator's batches.
     await kit.untilStatus(folders[0]!, 'the survivor has the windows of both nodes', ({ board }) => board.endpointsActive === 12);
     for (const { pid } of [seed, victim]) process.kill(pid, 'SIGKILL');

@@ -2,11 +2,11 @@
 
 import { expect, it, onTestFinished } from 'vitest';
 import { impairmentOf } from '../../node/plan/impairment.ts';
-import type { Trouble } from '../../node/plan/trouble.ts';
+import type { ClientFault } from '../../node/plan/trouble.ts';
 import { SESSION_ROW } from '../../node/report/session-rows.ts';
 import { startTarget, type Target } from '../../tools/target/target.ts';
 import { until } from '../support/until.ts';
-import { counterOf, startLab, trendOf } from '../support/worker-lab.ts';
+import { counterOf, startWorkerHarness, trendOf } from '../support/worker-lab.ts';
 
 const again = { attempts: 5, wait: '20ms' };
 const phone = ({ sipPort }: Target, transport = 'udp') => ({
@@ -22,13 +22,13 @@ async function start(groupsAt: (target: Target) => Record<string, object>) {
   onTestFinished(async () => void (await target.stop()));
   const load = { endpoints: 2, shape: [{ step: '100%', for: '2m' }] };
   const groups = Object.fromEntries(Object.entries(groupsAt(target)).map(([name, group]) => [name, { load, ...group }]));
-  const lab = await startLab({ scenario: JSON.stringify({ name: 'mile', groups }), targets: ['127.0.0.1:*'] });
+  const lab = await startWorkerHarness({ scenario: JSON.stringify({ name: 'mile', groups }), targets: ['127.0.0.1:*'] });
   onTestFinished(lab.close);
   lab.grant(120_000);
   for (const shard of lab.shards) lab.load(shard);
   const names = Object.keys(groups);
   await until('all endpoints have joined', () => trendOf(lab.metric('ep_join_duration')).count === 2 * names.length);
-  const trouble = (what: Trouble['what']): void =>
+  const trouble = (what: ClientFault['what']): void =>
     lab.host.handle({
       type: 'trouble',
       trouble: { id: 'a', groups: names, share: 1, what, seed: 1, atMs: lab.nowMs(), untilMs: lab.nowMs() + 60_000 },

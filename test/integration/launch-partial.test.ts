@@ -4,27 +4,27 @@
 
 import { once } from 'node:events';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Cloud, CloudComponents, LaunchOrder } from '../../bootstrap/cloud.ts';
+import type { Cloud, CloudComponents, CloudLaunchRequest } from '../../bootstrap/cloud.ts';
 import { createAwsCloud } from '../../bootstrap/clouds/aws/index.ts';
 import { createSshCloud } from '../../bootstrap/clouds/ssh/index.ts';
 import { validateParts } from '../../bootstrap/fleet.ts';
 import type { FleetComponents, FleetRecord } from '../../bootstrap/fleet-record.ts';
-import type { ConductInit } from '../../node/commands/parts/conduct-run.ts';
-import { type FleetInit, orderCommittee, runOnFleet } from '../../node/commands/parts/launch-fleet.ts';
-import type { Launch } from '../../node/commands/parts/launch-types.ts';
+import type { DriveRunOptions } from '../../node/commands/parts/conduct-run.ts';
+import { type FleetRunOptions, launchCommittee, runOnFleet } from '../../node/commands/parts/launch-fleet.ts';
+import type { LaunchContext } from '../../node/commands/parts/launch-types.ts';
 import type { NodeExit } from '../../node/runtime/node-contract.ts';
 import { KEY_ID } from '../support/clouds/ec2.ts';
-import { smallClient } from '../support/clouds/ec2-client.ts';
-import { componentsOf as awsComponents, LAB_REGION, LAB_TYPE, openEc2Lab } from '../support/clouds/ec2-lab.ts';
+import { minimalEc2Client } from '../support/clouds/ec2-client.ts';
+import { componentsOf as awsComponents, LAB_REGION, LAB_TYPE, openEc2Harness } from '../support/clouds/ec2-lab.ts';
 import { startFakeGoogle } from '../support/clouds/gce.ts';
-import { gceOrder, never, openGce } from '../support/clouds/gce-lab.ts';
+import { gceLaunchRequest, never, openGce } from '../support/clouds/gce-lab.ts';
 import { GoogleError } from '../support/clouds/gce-project.ts';
-import { componentsOf, openStackLab, stackOrder, typeNamed } from '../support/clouds/openstack-lab.ts';
+import { componentsOf, createOpenStackHarness, openStackLaunchRequest, typeNamed } from '../support/clouds/openstack-lab.ts';
 import { until } from '../support/until.ts';
 
 interface Mock {
   readonly cloud: Cloud;
-  readonly order: LaunchOrder;
+  readonly order: CloudLaunchRequest;
   nowMs(): number;
   advance(ms: number): void;
   running(): number;
@@ -49,13 +49,13 @@ const holding = (components: CloudComponents, isHeld: () => boolean): CloudCompo
 });
 
 async function aws(): Promise<Mock> {
-  const { fake, account, allow, close } = await openEc2Lab('small');
+  const { fake, account, allow, close } = await openEc2Harness('small');
   onTestFinished(close);
   const sendTo = (region: string, onVendorTime: (wallMs: number) => void) =>
-    smallClient({ url: fake.url, region, keyId: KEY_ID, onVendorTime });
+    minimalEc2Client({ url: fake.url, region, keyId: KEY_ID, onVendorTime });
   return {
     cloud: createAwsCloud({ ...awsComponents(fake), sendTo }),
-    order: gceOrder({ region: LAB_REGION, machineTypes: [LAB_TYPE] }),
+    order: gceLaunchRequest({ region: LAB_REGION, machineTypes: [LAB_TYPE] }),
     nowMs: fake.nowMs,
     advance: fake.advance,
     running: () => account.alive().filter((each) => account.stateOf(each) === 'running').length,
@@ -79,7 +79,7 @@ async function gce(): Promise<Mock> {
   let isStuck = false;
   return {
     cloud: await openGce({ ...google, components: holding(google.components, () => isStuck && running() === 2) }),
-    order: gceOrder({ wallMsMax: 86_400_000 }),
+    order: gceLaunchRequest({ wallMsMax: 86_400_000 }),
     nowMs: () => project.nowMs,
     advance: (ms) => project.advance(ms),
     running,
@@ -106,7 +106,7 @@ async function gce(): Promise<Mock> {
 }
 
 async function openstack(): Promise<Mock> {
-  const { fake, allow, close } = await openStackLab('v3');
+  const { fake, allow, close } = await createOpenStackHarness('v3');
   onTestFinished(close);
   const { project } = fake;
   const running = (): number =>
@@ -116,7 +116,7 @@ async function openstack(): Promise<Mock> {
   if (!opened.ok) throw new Error(JSON.stringify(opened.problems));
   return {
     cloud: opened.value,
-    order: stackOrder('v3'),
+    order: openStackLaunchRequest('v3'),
     nowMs: () => project.nowMs,
     advance(ms) {
       project.nowMs += ms;
@@ -126,7 +126,7 @@ async function openstack(): Promise<Mock> {
       isStuck = true;
       const stateOf = project.stateOf.bind(project);
       project.stateOf = (server) =>
-        stateOf(server === project.present()[0] && server.endedMs === null ? { ...server, madeMs: project.nowMs } : server);
+        stateOf(server === project.present()[0] && server.endedMs === null ? { ...server, createdMs: project.nowMs } : server);
     },
     allow,
     powerOff: (id) => void Object.assign(project.servers.get(id) ?? {}, { isStopped: true }),
@@ -134,14 +134,14 @@ async function openstack(): Promise<Mock> {
   };
 }
 
-const launching = { signal: never, isLeft: new Promise<null>(() => {}), isOver() {} };
+const launching = { signal: never, abandoned: new Promise<null>(() => {}), release() {} };
 
 /** Builds fleet components whose clock runs 100 times faster than real time. */
 function fleetOn({ cloud, nowMs, advance }: Mock) {
   const records = new Map<string, FleetRecord>();
   const fleet: FleetComponents = {
     clouds: new Map([['mock', cloud]]),
-    journal: { write: (record) => void records.set(record.runId, record), forget: (runId) => void records.delete(runId) },
+    journal: { write: (record) => void records.set(record.runId, record), remove: (runId) => void records.delete(runId) },
     sleep: (ms) => new Promise<void>((wake) => setTimeout(wake, ms / 100)).then(() => advance(ms)),
     wallNowMs: nowMs,
   };
@@ -160,14 +160,14 @@ async function launchOn(mock: Mock, during: (run: Run) => Promise<void>): Promis
   const swarm = { phase: 'forming' };
   const givenUp: NodeExit[] = [];
   let hasRun = false;
-  const conduct = async ({ made }: ConductInit) => {
-    made?.watch?.(
+  const drive = async ({ managed }: DriveRunOptions) => {
+    managed?.watch?.(
       () => {},
       (why) => givenUp.push(why),
     );
     await during({ swarm, records, givenUp });
     hasRun = true;
-    await made?.end({ phase: 'forming', interrupts: 0 });
+    await managed?.end({ phase: 'forming', interrupts: 0 });
     return 'pass';
   };
   const plan = {
@@ -176,12 +176,12 @@ async function launchOn(mock: Mock, during: (run: Run) => Promise<void>): Promis
     clouds: { fleet, typeOf: () => ({}) },
     requests: [{ ...mock.order, cloud: 'mock' }],
     minNodes: 2,
-    steered: { conduct },
+    controlled: { drive },
     gate: async (exit: string) => exit,
   };
   const seed = { node: { status: () => ({ ...swarm, nodes: Array(mock.running()).fill({ load: true }) }) } };
   const init = { seed, parts: [{ cloud: 'mock', order: mock.order }], launching, server: {} };
-  await runOnFleet(plan as unknown as Launch, init as unknown as FleetInit);
+  await runOnFleet(plan as unknown as LaunchContext, init as unknown as FleetRunOptions);
   expect(hasRun).toBe(true);
   expect([mock.leftovers(), [...records.keys()]]).toEqual([[], []]);
 }
@@ -221,30 +221,30 @@ it('a committee continues without a member whose launch request stays open, and 
     return outcome;
   };
   const { fleet, records } = fleetOn({ ...mock, cloud: { ...mock.cloud, launch } });
-  const parts = ['c0', 'c1', 'c2'].map((orderId) => ({ cloud: 'mock', order: { ...mock.order, orderId, count: 1 } }));
-  expect(await orderCommittee(fleet, parts, launching)).toMatchObject({ ok: true });
+  const parts = ['c0', 'c1', 'c2'].map((orderId) => ({ cloud: 'mock', request: { ...mock.order, orderId, count: 1 } }));
+  expect(await launchCommittee(fleet, parts, launching)).toMatchObject({ ok: true });
   expect(records.get('run1')?.launched?.machines).toHaveLength(3);
 });
 
 describe('the requests of one launch', () => {
-  const refusalsOf = async (cloud: Cloud, ...orders: LaunchOrder[]): Promise<string[]> => {
-    const parts = orders.map((order) => ({ cloud: 'mock', order }));
+  const errorsOf = async (cloud: Cloud, ...orders: CloudLaunchRequest[]): Promise<string[]> => {
+    const parts = orders.map((request) => ({ cloud: 'mock', request }));
     return (await validateParts(() => cloud, parts)).map(({ message }) => message);
   };
 
   it('share the Elastic IP quota of an AWS region', async () => {
     const { cloud, order } = await aws();
     const reserved = { ...order, address: 'reserved' } as const;
-    expect(await refusalsOf(cloud, reserved, { ...reserved, count: 2 })).toEqual([]);
-    expect(await refusalsOf(cloud, reserved, reserved)).toEqual([
+    expect(await errorsOf(cloud, reserved, { ...reserved, count: 2 })).toEqual([]);
+    expect(await errorsOf(cloud, reserved, reserved)).toEqual([
       expect.stringContaining('6 Elastic IP addresses are needed for the whole launch'),
     ]);
   });
 
   it('share the quotas of an OpenStack project', async () => {
     const { cloud, order } = await openstack();
-    expect(await refusalsOf(cloud, { ...order, count: 17 }, order)).toEqual([]);
-    expect(await refusalsOf(cloud, { ...order, count: 18 }, order)).toEqual([expect.stringContaining('21 more instances are needed')]);
+    expect(await errorsOf(cloud, { ...order, count: 17 }, order)).toEqual([]);
+    expect(await errorsOf(cloud, { ...order, count: 18 }, order)).toEqual([expect.stringContaining('21 more instances are needed')]);
   });
 
   it('need distinct ssh hosts', async () => {
@@ -257,10 +257,10 @@ describe('the requests of one launch', () => {
       labels: {},
       folder: 'f',
     }));
-    const cloud = createSshCloud(new Map([['lab', hosts]]), async () => ({ lines: [], refusal: null }));
-    const order = (type: string, count: number) => gceOrder({ region: 'lab', machineTypes: [type], count, userData: '' });
-    expect(await refusalsOf(cloud, order('host', 2), order('c8', 1))).toEqual([]);
-    expect(await refusalsOf(cloud, order('host', 3), order('c8', 1))).toEqual([
+    const cloud = createSshCloud(new Map([['lab', hosts]]), async () => ({ lines: [], error: null }));
+    const order = (type: string, count: number) => gceLaunchRequest({ region: 'lab', machineTypes: [type], count, userData: '' });
+    expect(await errorsOf(cloud, order('host', 2), order('c8', 1))).toEqual([]);
+    expect(await errorsOf(cloud, order('host', 3), order('c8', 1))).toEqual([
       'this launch needs 4 hosts of lab in total, but only 3 match',
     ]);
   });

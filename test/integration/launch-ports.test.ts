@@ -6,7 +6,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import type { BundleServer } from '../../bootstrap/bundle-server.ts';
-import { type AskedPorts, BUNDLE_PORT, MESH_PORT, portsFinding, portsLine, serveProgram } from '../../node/commands/parts/launch-ports.ts';
+import {
+  BUNDLE_PORT,
+  MESH_PORT,
+  portsFinding,
+  portsLine,
+  type RequestedPorts,
+  serveProgram,
+} from '../../node/commands/parts/launch-ports.ts';
 
 let folder: string;
 const servers: BundleServer[] = [];
@@ -19,7 +26,7 @@ afterEach(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-async function serve(asked: AskedPorts): Promise<{ mesh: number; bundle: number } | string> {
+async function serve(asked: RequestedPorts): Promise<{ mesh: number; bundle: number } | string> {
   const bundle = { path: join(folder, 'program'), sizeBytes: 1000, sha256: '0'.repeat(64) };
   const served = await serveProgram({ bundle, host: '127.0.0.1', token: 'a'.repeat(32), machines: 1 }, asked);
   if (!served.ok) return served.problems.map(({ message }) => message).join();
@@ -29,7 +36,7 @@ async function serve(asked: AskedPorts): Promise<{ mesh: number; bundle: number 
 
 it('concurrent launches get different port pairs', async () => {
   // Start both concurrently, as a script would.
-  const both = await Promise.all([serve({ isFar: true }), serve({ isFar: true })]);
+  const both = await Promise.all([serve({ isRemote: true }), serve({ isRemote: true })]);
   const pairs = both.flatMap((each) => (typeof each === 'string' ? [] : [each]));
   expect(pairs).toHaveLength(2);
   for (const { mesh, bundle } of pairs) expect([bundle - mesh, (mesh - MESH_PORT) % 2]).toEqual([BUNDLE_PORT - MESH_PORT, 0]);
@@ -38,10 +45,10 @@ it('concurrent launches get different port pairs', async () => {
 });
 
 it('explicitly requested ports have no fallback', async () => {
-  const first = await serve({ isFar: false });
+  const first = await serve({ isRemote: false });
   if (typeof first === 'string') throw new Error(first);
   expect(first.mesh).toBe(0);
-  expect(await serve({ isFar: true, meshPort: 4999, bundlePort: first.bundle })).toContain(`port ${first.bundle}: listen EADDRINUSE`);
+  expect(await serve({ isRemote: true, meshPort: 4999, bundlePort: first.bundle })).toContain(`port ${first.bundle}: listen EADDRINUSE`);
 });
 
 it.each([

@@ -9,7 +9,7 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { HOSTS, type SshLab, sshd, startSshLab } from '../support/clouds/sshd.ts';
+import { HOSTS, type SshHarness, sshd, startSshHarness } from '../support/clouds/sshd.ts';
 import { long } from '../support/parts.ts';
 import { freePort } from '../support/peers/ports.ts';
 import { builtProgram } from '../support/shared-build.ts';
@@ -18,11 +18,11 @@ import { expectPassed } from '../support/verdicts.ts';
 const entry = await builtProgram();
 
 describe.skipIf(sshd.isMissing)(sshd.title('launch over ssh and local'), { timeout: 180_000 }, () => {
-  let lab: SshLab;
+  let lab: SshHarness;
   let folder: string;
   let target: Server;
   beforeAll(async () => {
-    lab = await startSshLab();
+    lab = await startSshHarness();
     folder = mkdtempSync(join(tmpdir(), 'quilt-launch-ssh-'));
     target = createServer((_request, response) => response.end('hello'));
     await new Promise<void>((done) => target.listen(0, '127.0.0.1', done));

@@ -11,11 +11,11 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import type { Cloud } from '../../bootstrap/cloud.ts';
 import { bootScript } from '../../bootstrap/cloud-init.ts';
 import { cloudType } from '../../bootstrap/clouds/local/index.ts';
-import { endMachine, readMachines } from '../../bootstrap/clouds/local/machine.ts';
+import { readLocalInstances, signalLocalInstance } from '../../bootstrap/clouds/local/machine.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { long, needs } from '../support/parts.ts';
 import { BUILD_MS_MAX, linkProgram } from '../support/shared-build.ts';
-import { openFauxqsLab } from '../support/store-labs.ts';
+import { openFauxqsHarness } from '../support/store-labs.ts';
 import { until } from '../support/until.ts';
 import { expectPassed } from '../support/verdicts.ts';
 
@@ -219,8 +219,8 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     writeFileSync(join(folder, 'long.yaml'), scenario(600));
     const { child, said, ended } = start('launch', 'long.yaml', '--on', 'local:eu:c1=1', '--committee', '3', '--json');
     await until('the run has started', () => /running 00:(0[4-9]|[1-5])/.test(said()) || child.exitCode !== null, 90_000);
-    const members = readMachines(join(folder, 'machines')).filter(({ orderId }) => orderId.startsWith('local-c'));
-    for (const member of members.slice(0, lost)) endMachine(member, 'SIGKILL');
+    const members = readLocalInstances(join(folder, 'machines')).filter(({ orderId }) => orderId.startsWith('local-c'));
+    for (const member of members.slice(0, lost)) signalLocalInstance(member, 'SIGKILL');
     const result = await ended;
     expect(result.code, result.stderr).toBe(112);
     expect(result.stderr).toContain('all 4 instances have terminated');
@@ -257,7 +257,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
   it.skipIf(long.isMissing)(
     long.title('continues when its instances have no bucket credentials, and reports the missing artifacts'),
     async () => {
-      const lab = await openFauxqsLab();
+      const lab = await openFauxqsHarness();
       const secret = 's3cr3t-of-the-operator';
       environment = { AWS_ENDPOINT_URL_S3: lab.url, AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: secret };
       writeFileSync(join(folder, 'short.yaml'), scenario(2));
@@ -344,7 +344,7 @@ describe.skipIf(need.isMissing)(need.title('a local cloud instance'), { timeout:
       wallMsMax: 1000,
     };
     const launched = await cloud.launch(order, new AbortController().signal);
-    expect(launched).toMatchObject({ refusals: [], instances: [{ state: 'running' }, { state: 'running' }] });
+    expect(launched).toMatchObject({ errors: [], instances: [{ state: 'running' }, { state: 'running' }] });
     await until('the kill timers have fired', async () => (await alive(cloud)) === 0, 60_000);
   });
 });

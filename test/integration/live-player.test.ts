@@ -5,7 +5,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTarget, type Target } from '../../tools/target/target.ts';
 import { launchChromium } from '../support/chromium.ts';
-import { letOthersGoFirst } from '../support/courtesy.ts';
+import { lowerTestPriority } from '../support/courtesy.ts';
 import { playHls } from '../support/live/hls-player.ts';
 import { startLiveServer } from '../support/live/nginx.ts';
 import { needs } from '../support/parts.ts';
@@ -15,7 +15,7 @@ const parts = needs('chromium', 'nginx', 'ffmpeg');
 describe.skipIf(parts.isMissing)(parts.title('a browser plays'), () => {
   let browser: Browser;
   let target: Target;
-  letOthersGoFirst();
+  lowerTestPriority();
   beforeAll(async () => {
     browser = await launchChromium();
     target = await startTarget({ sip: 'off' });

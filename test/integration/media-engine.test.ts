@@ -4,7 +4,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import type { SrtpKey } from '../../node/media/engine-types.ts';
-import { createMediaLab, type MediaLab, networkKinds } from '../support/media-lab.ts';
+import { createMediaHarness, type MediaHarness, networkKinds } from '../support/media-lab.ts';
 import { until } from '../support/until.ts';
 
 const HOST = '127.0.0.1';
@@ -12,10 +12,10 @@ const SENDER_REPORT = 200;
 const key = (byte: number): SrtpKey => ({ suite: 'AES_CM_128_HMAC_SHA1_80', keyAndSalt: new Uint8Array(30).fill(byte) });
 
 describe.each(networkKinds)('the packet engine over %s', (kind) => {
-  let lab: MediaLab;
+  let lab: MediaHarness;
   afterEach(() => lab.close());
-  const start = (): MediaLab => {
-    lab = createMediaLab({ kind });
+  const start = (): MediaHarness => {
+    lab = createMediaHarness({ kind });
     return lab;
   };
 
@@ -216,7 +216,7 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
         restart: 1,
         ssrc: 1,
         rtcp: 1,
-        stranger: 1,
+        describeUnknownSender: 1,
       }),
     );
     await until('everything is counted', () => {
@@ -225,7 +225,7 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     });
     expect(new Map([...series.rejections].sort())).toEqual(new Map([...expected].sort()));
     expect(series.sums).toMatchObject({ duplicates: 1, reordered: 1, packetsReceived: 6 });
-    expect(b.stranger()).toBe(`RTP arrived from ${HOST}:${stranger.local.port}, which was not signaled`);
+    expect(b.describeUnknownSender()).toBe(`RTP arrived from ${HOST}:${stranger.local.port}, which was not signaled`);
   });
 
   it('stays with one source while it is active, and switches to another when it goes silent', async () => {

@@ -52,7 +52,7 @@ describe.each(kinds)('UDP network %s', (kind) => {
 
   it('sends packet trains that arrive as the original packets', async () => {
     make().setSink({ packet() {}, unsent() {} });
-    const sender = await network.openPackets({ host: '127.0.0.1', port: 0, tag: 0, sendsTrains: true });
+    const sender = await network.openPackets({ host: '127.0.0.1', port: 0, tag: 0, usesGso: true });
     const [one, other] = [await hear('127.0.0.1'), await hear('127.0.0.1')];
     const sizes = [300, 300, 299, 299, 300, 0, 300, 20, 20, ...new Array<number>(50).fill(1_452), 1_453, 1_453, 300];
     const texts = sizes.map((size, index) => String.fromCharCode(index).repeat(size));
@@ -149,12 +149,12 @@ describe.each(kinds)('UDP network %s', (kind) => {
   it('sleeps when no socket is open, and wakes for registered turn callbacks', async () => {
     make();
     let turns = 0;
-    const leave = network.joinTurns((nowMs) => (++turns < 3 ? nowMs + 2 : Number.POSITIVE_INFINITY));
+    const leave = network.addTask((nowMs) => (++turns < 3 ? nowMs + 2 : Number.POSITIVE_INFINITY));
     await until('three turns have run', () => turns === 3);
     network.wake();
     await until('a fourth turn has run', () => turns === 4);
     leave();
-    network.turn();
+    network.runPass();
     expect(turns).toBe(4);
   });
 });

@@ -5,9 +5,9 @@ import { randomBytes } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { multiaddr } from '@multiformats/multiaddr';
 import { afterEach, describe, expect, it } from 'vitest';
-import { createHost, type Host } from '../../node/adapters/mesh/host.ts';
+import { createHost, type Libp2pHost } from '../../node/adapters/mesh/host.ts';
 import { DEFAULT_MESH_LIMITS } from '../../node/adapters/mesh/limits.ts';
-import { fromText, type Recorded, SWARM_ID, SWARM_KEY, startMesh, text } from '../support/mesh-kit.ts';
+import { fromText, type RecordingMesh, SWARM_ID, SWARM_KEY, startMesh, text } from '../support/mesh-kit.ts';
 import { until } from '../support/until.ts';
 
 const RUBBISH = randomBytes(10 * 1024 * 1024);
@@ -21,7 +21,7 @@ afterEach(async () => {
 });
 
 /** Opens a raw TCP connection to the mesh port and ignores resets. */
-async function stranger(target: Recorded): Promise<Socket> {
+async function stranger(target: RecordingMesh): Promise<Socket> {
   const [, , , , port] = (target.mesh.addresses()[0] ?? '').split('/');
   const socket = connect(Number(port), '127.0.0.1');
   socket.on('error', () => {});
@@ -31,7 +31,7 @@ async function stranger(target: Recorded): Promise<Socket> {
 }
 
 /** Starts a bare libp2p node with valid keys and connects it to the mesh. */
-async function insider(target: Recorded): Promise<Host> {
+async function insider(target: RecordingMesh): Promise<Libp2pHost> {
   const init = { privateKey: randomBytes(32), swarmKey: SWARM_KEY, swarmId: SWARM_ID, listen: [], seeds: [], handlers: undefined as never };
   const host = await createHost(init, { ...DEFAULT_MESH_LIMITS, gossipBytesMax: 64 * 1024 * 1024 }, [ENTRIES], {});
   await host.start();
@@ -42,8 +42,8 @@ async function insider(target: Recorded): Promise<Host> {
 
 /** Opens a stream for the protocol and sends the chunks. The peer may reset the stream at any point. */
 async function say(
-  host: Host,
-  target: Recorded,
+  host: Libp2pHost,
+  target: RecordingMesh,
   protocol: string,
   chunks: readonly Uint8Array[],
 ): Promise<{ isOpen: () => boolean; abort: () => void }> {
@@ -58,7 +58,7 @@ async function say(
   return { isOpen: () => stream.status === 'open', abort: () => stream.abort(new Error('aborted mid-frame')) };
 }
 
-async function expectHonestService(target: Recorded): Promise<void> {
+async function expectHonestService(target: RecordingMesh): Promise<void> {
   const honest = await startMesh();
   honest.mesh.learn(target.mesh.self, target.mesh.addresses());
   expect(await honest.mesh.send(target.mesh.self, text('honest'))).toBe(true);

@@ -9,9 +9,9 @@ import { SMALL_SWARM_CONNECTIONS } from '../../node/adapters/mesh/accept.ts';
 import { HANDSHAKES_MAX, limitHandshakes } from '../../node/adapters/mesh/handshakes.ts';
 import { createHost } from '../../node/adapters/mesh/host.ts';
 import { DEFAULT_MESH_LIMITS } from '../../node/adapters/mesh/limits.ts';
-import { createSeedKeeper } from '../../node/adapters/mesh/seeds.ts';
+import { createSeedConnector } from '../../node/adapters/mesh/seeds.ts';
 import { fail, ok } from '../../node/base/errors.ts';
-import { type Recorded, SWARM_ID, SWARM_KEY, startMesh, text } from '../support/mesh-kit.ts';
+import { type RecordingMesh, SWARM_ID, SWARM_KEY, startMesh, text } from '../support/mesh-kit.ts';
 import { until } from '../support/until.ts';
 
 async function bareHost() {
@@ -128,7 +128,7 @@ it('distributes joiners across the reachable seeds, three seeds per joiner', asy
       joiners.set(peer, (joiners.get(peer) ?? 0) + 1);
       return ok(null);
     };
-    await createSeedKeeper({ self: `node-${index}`, seeds, isConnected: (peer) => connected.has(peer), dial }).keep();
+    await createSeedConnector({ self: `node-${index}`, seeds, isConnected: (peer) => connected.has(peer), dial }).ensureConnected();
     expect(connected.size).toBe(3);
   }
   expect(Math.max(...joiners.values())).toBeLessThan(360);
@@ -158,7 +158,7 @@ describe('a connection between members', () => {
     return [a, b] as const;
   }
 
-  async function untilGossipArrives(from: Recorded, to: Recorded, words: string): Promise<void> {
+  async function untilGossipArrives(from: RecordingMesh, to: RecordingMesh, words: string): Promise<void> {
     await until(`${words} arrived`, () => {
       void from.mesh.publish('entries', text(words));
       return to.gossip.some((heard) => heard.text === words);

@@ -78,7 +78,7 @@ describe('a connection', () => {
   });
 
   async function behindProxy() {
-    const limits = { answerMsMax: 200 };
+    const limits = { responseMsMax: 200 };
     const seed = await startMesh({ limits, relay: true });
     const proxy = await startProxy(Number(seed.mesh.addresses()[0]?.split('/')[4]));
     const seeds = [`/ip4/127.0.0.1/tcp/${proxy.port}/p2p/${seed.mesh.self}`];

@@ -4,12 +4,12 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmKit();
+  kit = await createSwarmHarness();
 }, PATIENCE_MS);
 afterAll(() => kit.close());
 

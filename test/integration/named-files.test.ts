@@ -7,23 +7,23 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { call, classic } from '../support/captures.ts';
+import { buildPcap, call } from '../support/captures.ts';
 import { needs } from '../support/parts.ts';
-import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm-kit.ts';
 import { expectPassed } from '../support/verdicts.ts';
 
 const sipp = needs('sipp');
-let kit: SwarmKit;
+let kit: SwarmHarness;
 const sockets: Socket[] = [];
 beforeAll(async () => {
-  kit = await createSwarmKit();
+  kit = await createSwarmHarness();
 }, PATIENCE_MS);
 afterAll(async () => {
   for (const socket of sockets) socket.close();
   await kit.close();
 });
 
-async function listen(onMessage: (bytes: Buffer, answer: (text: string) => void) => void): Promise<number> {
+async function listen(onMessage: (bytes: Buffer, respond: (text: string) => void) => void): Promise<number> {
   const socket = createSocket('udp4');
   socket.on('message', (bytes, from) => onMessage(bytes, (text) => socket.send(text, from.port, from.address)));
   socket.bind(0, '127.0.0.1');
@@ -33,7 +33,7 @@ async function listen(onMessage: (bytes: Buffer, answer: (text: string) => void)
 }
 
 /** Accepts every call and requests its media on `mediaPort`. */
-function answerTo(request: string, mediaPort: number): string | null {
+function responseTo(request: string, mediaPort: number): string | null {
   if (request.startsWith('ACK')) return null;
   const lines = request.split('\r\n');
   const field = (name: string): string => lines.find((line) => line.startsWith(`${name}:`)) ?? '';
@@ -94,17 +94,17 @@ it.skipIf(sipp.isMissing)(sipp.title('files referenced from other files reach ev
   const streams = new Set<string>();
   const callers = new Set<string>();
   const mediaPort = await listen((packet) => void streams.add(`${(packet[1] ?? 0) & 0x7f} ${packet.subarray(12).toString('hex')}`));
-  const sipPort = await listen((bytes, answer) => {
+  const sipPort = await listen((bytes, respond) => {
     const text = bytes.toString();
     callers.add(/^Via: .*?:(\d+)/m.exec(text)?.[1] ?? '');
-    const answered = answerTo(text, mediaPort);
-    if (answered !== null) answer(answered);
+    const response = responseTo(text, mediaPort);
+    if (response !== null) respond(response);
   });
   for (const folder of ['calls/media', 'books']) mkdirSync(join(kit.folder, folder), { recursive: true });
   const write = (path: string, content: string | Uint8Array): void => writeFileSync(join(kit.folder, path), content);
   write('calls/call.xml', XML);
   write('calls/users.csv', 'SEQUENTIAL\nann\nbob\ncyd\ndan\n');
-  write('calls/media/tone.pcap', classic(call([1, 2, 3])));
+  write('calls/media/tone.pcap', buildPcap(call([1, 2, 3])));
   write('reader.mjs', PROGRAM);
   write('books/one.txt', '42\n');
   const load = { endpoints: 4, shape: [{ step: '100%', for: '3s' }] };

@@ -7,16 +7,24 @@ import { faultType as bandwidth } from '../../node/faults/bandwidth.ts';
 import { faultType as blip } from '../../node/faults/blip.ts';
 import { faultType as dependency } from '../../node/faults/dependency.ts';
 import { faultType as dns } from '../../node/faults/dns.ts';
-import type { Host } from '../../node/faults/fault.ts';
+import type { HostProbe } from '../../node/faults/fault.ts';
 import { faultType as flap } from '../../node/faults/flap.ts';
 import { faultType as loss } from '../../node/faults/loss.ts';
 import { faultType as partition } from '../../node/faults/partition.ts';
 import { faultType as port } from '../../node/faults/port.ts';
 import { KERNEL_GRACE_MS } from '../../node/scout/network/table.ts';
-import { type Agent, finds, type NetworkLab, needsNetworkLab, openNetworkLab, PORTS, PUBLISHED_PORT } from '../support/network-lab.ts';
+import {
+  type Agent,
+  expectReachability,
+  type NetworkHarness,
+  needsNetworkHarness,
+  openNetworkHarness,
+  PORTS,
+  PUBLISHED_PORT,
+} from '../support/network-lab.ts';
 import { until } from '../support/until.ts';
 
-const need = needsNetworkLab();
+const need = needsNetworkHarness();
 const { sip, ssh, redis, lifeline } = PORTS;
 const nothing = async (): Promise<void> => {};
 
@@ -29,40 +37,40 @@ async function arriving(from: Agent, to: Agent, count: number): Promise<number> 
 }
 
 describe.skipIf(need.isMissing)(need.title('network faults'), () => {
-  let lab: NetworkLab;
+  let lab: NetworkHarness;
   let here: Agent;
   let there: Agent;
   let swarm: Agent;
   let container: Agent;
   beforeAll(async () => {
-    lab = await openNetworkLab();
+    lab = await openNetworkHarness();
     ({ here, there, swarm, container } = lab);
-    for (const address of [there.address, there.address6, swarm.address]) await finds('open', here, 'tcp', address, sip);
-    await finds('open', container, 'tcp', there.address, sip);
-    await finds('open', there, 'tcp', here.address, PUBLISHED_PORT);
+    for (const address of [there.address, there.address6, swarm.address]) await expectReachability('open', here, 'tcp', address, sip);
+    await expectReachability('open', container, 'tcp', there.address, sip);
+    await expectReachability('open', there, 'tcp', here.address, PUBLISHED_PORT);
   });
   afterAll(() => lab.close());
 
   it('a blip cuts only the other zone off, for both address families and for containers, without errors at the sender', () =>
     lab.during(blip, { between: ['b', 'a'] }, async () => {
-      await finds('silent', here, 'udp', there.address, sip);
-      await finds('silent', here, 'udp', there.address6, sip);
-      await finds('silent', there, 'tcp', here.address6, sip);
-      await finds('silent', container, 'tcp', there.address, sip);
-      await finds('open', container, 'tcp', here.address, sip);
-      await finds('open', here, 'udp', swarm.address, sip);
+      await expectReachability('silent', here, 'udp', there.address, sip);
+      await expectReachability('silent', here, 'udp', there.address6, sip);
+      await expectReachability('silent', there, 'tcp', here.address6, sip);
+      await expectReachability('silent', container, 'tcp', there.address, sip);
+      await expectReachability('open', container, 'tcp', here.address, sip);
+      await expectReachability('open', here, 'udp', swarm.address, sip);
     }));
 
   it('a partition from all leaves lifelines, ssh, neighbor discovery and host-local traffic intact', () =>
     lab.during(partition, 'all', async () => {
-      await finds('silent', here, 'tcp', swarm.address, sip);
-      await finds('silent', here, 'tcp', there.address, lifeline);
-      await finds('silent', there, 'tcp', here.address, PUBLISHED_PORT);
-      await finds('open', here, 'tcp', swarm.address, lifeline);
-      await finds('open', here, 'tcp', swarm.address6, lifeline);
-      await finds('open', there, 'tcp', here.address, ssh);
-      await finds('open', here, 'tcp', here.address, sip);
-      await finds('open', here, 'tcp', container.address, sip);
+      await expectReachability('silent', here, 'tcp', swarm.address, sip);
+      await expectReachability('silent', here, 'tcp', there.address, lifeline);
+      await expectReachability('silent', there, 'tcp', here.address, PUBLISHED_PORT);
+      await expectReachability('open', here, 'tcp', swarm.address, lifeline);
+      await expectReachability('open', here, 'tcp', swarm.address6, lifeline);
+      await expectReachability('open', there, 'tcp', here.address, ssh);
+      await expectReachability('open', here, 'tcp', here.address, sip);
+      await expectReachability('open', here, 'tcp', container.address, sip);
     }));
 
   it.each(['in', 'out'])('a partition can be one-way: %s', (direction) =>
@@ -70,7 +78,7 @@ describe.skipIf(need.isMissing)(need.title('network faults'), () => {
       const [blocked, free] = direction === 'in' ? [there, here] : [here, there];
       expect(await arriving(blocked, free, 20)).toBe(0);
       await until('the other direction is open', async () => (await arriving(free, blocked, 20)) > 0);
-      await finds('silent', there, 'tcp', here.address, ssh);
+      await expectReachability('silent', there, 'tcp', here.address, ssh);
     }),
   );
 
@@ -92,45 +100,46 @@ describe.skipIf(need.isMissing)(need.title('network faults'), () => {
     ['refusing', 'ECONNREFUSED'],
   ])('a dependency is %s wherever it runs', (mode, found) =>
     lab.during(dependency, { name: 'redis', mode }, async () => {
-      for (const address of [there.address, there.address6, '127.0.0.1', '::1']) await finds(found, here, 'tcp', address, redis);
-      await finds(found, container, 'tcp', there.address, redis);
-      await finds(found, there, 'tcp', here.address, redis);
-      await finds('open', here, 'tcp', there.address, sip);
+      for (const address of [there.address, there.address6, '127.0.0.1', '::1'])
+        await expectReachability(found, here, 'tcp', address, redis);
+      await expectReachability(found, container, 'tcp', there.address, redis);
+      await expectReachability(found, there, 'tcp', here.address, redis);
+      await expectReachability('open', here, 'tcp', there.address, sip);
     }),
   );
 
   it('a name server given by host name stops responding', () =>
     lab.during(dns, { peers: 'localhost' }, async () => {
-      await finds('silent', here, 'udp', '127.0.0.1', PORTS.dns);
-      await finds('silent', here, 'tcp', '127.0.0.1', PORTS.dns);
-      await finds('open', here, 'udp', there.address, PORTS.dns);
+      await expectReachability('silent', here, 'udp', '127.0.0.1', PORTS.dns);
+      await expectReachability('silent', here, 'tcp', '127.0.0.1', PORTS.dns);
+      await expectReachability('open', here, 'udp', there.address, PORTS.dns);
     }));
 
   it("closes the host's own ports, also a published one", () =>
     lab.during(port, ['5000-5100', PUBLISHED_PORT], async () => {
-      await finds('ECONNREFUSED', there, 'tcp', here.address, sip);
-      await finds('ECONNREFUSED', there, 'udp', here.address6, sip);
-      await finds('ECONNREFUSED', there, 'tcp', here.address, PUBLISHED_PORT);
-      await finds('ECONNREFUSED', here, 'tcp', '127.0.0.1', sip);
-      await finds('open', here, 'tcp', there.address, sip);
+      await expectReachability('ECONNREFUSED', there, 'tcp', here.address, sip);
+      await expectReachability('ECONNREFUSED', there, 'udp', here.address6, sip);
+      await expectReachability('ECONNREFUSED', there, 'tcp', here.address, PUBLISHED_PORT);
+      await expectReachability('ECONNREFUSED', here, 'tcp', '127.0.0.1', sip);
+      await expectReachability('open', here, 'tcp', there.address, sip);
     }));
 
   it('a saturated bandwidth limit delays neither the lifeline nor other peers', () =>
     lab.during(bandwidth, { rate: '1kbit', peers: swarm.address }, async () => {
       expect(await arriving(here, swarm, 100)).toBeLessThan(20);
-      await finds('open', here, 'tcp', swarm.address, lifeline);
-      await finds('open', here, 'udp', there.address, sip);
+      await expectReachability('open', here, 'tcp', swarm.address, lifeline);
+      await expectReachability('open', here, 'udp', there.address, sip);
     }));
 
   it('accepts a hundred peers and lifelines, and a duration of a week', () => {
     const addresses = Array.from({ length: 100 }, (_, index) => `10.77.0.${index + 1}`);
-    const lifelines = addresses.map((address, index) => ({ address, port: lifeline + index }));
-    const large = { peers: [{ labels: { zone: 'b' }, addresses }], lifelines, forMs: 7 * 86_400_000 };
-    return lab.during(partition, { from: { zone: 'b' } }, () => finds('silent', here, 'tcp', there.address, sip), large);
+    const swarmListeners = addresses.map((address, index) => ({ address, port: lifeline + index }));
+    const large = { peers: [{ labels: { zone: 'b' }, addresses }], swarmListeners, forMs: 7 * 86_400_000 };
+    return lab.during(partition, { from: { zone: 'b' } }, () => expectReachability('silent', here, 'tcp', there.address, sip), large);
   });
 
   it('the kernel ends a fault that is never healed', () =>
-    lab.during(partition, 'all', () => finds('open', here, 'tcp', there.address, sip), { forMs: 1000 - KERNEL_GRACE_MS }));
+    lab.during(partition, 'all', () => expectReachability('open', here, 'tcp', there.address, sip), { forMs: 1000 - KERNEL_GRACE_MS }));
 
   it('rejects a fault that would hit only the lifeline, no traffic at all, or a foreign qdisc', async () => {
     await expect(lab.during(partition, { from: swarm.address, ports: lifeline }, nothing)).rejects.toThrow('own connection to the swarm');
@@ -143,9 +152,12 @@ describe.skipIf(need.isMissing)(need.title('network faults'), () => {
 
   it('reports what a host lacks', async () => {
     const options = port.options.parse(sip);
-    const powerless: Host = { ...lab.host, ask: ({ run }) => lab.host.ask({ run: ['setpriv', '--bounding-set=-net_admin', ...run] }) };
-    expect(await port.lacks(lab.host, options)).toBeNull();
-    expect(await port.lacks(powerless, options)).toContain('CAP_NET_ADMIN');
+    const powerless: HostProbe = {
+      ...lab.host,
+      query: ({ run }) => lab.host.query({ run: ['setpriv', '--bounding-set=-net_admin', ...run] }),
+    };
+    expect(await port.missingPrerequisite(lab.host, options)).toBeNull();
+    expect(await port.missingPrerequisite(powerless, options)).toContain('CAP_NET_ADMIN');
   });
 });
 

@@ -10,11 +10,11 @@ import type { TargetOptions } from '../../tools/target/options.ts';
 import { startTarget } from '../../tools/target/target.ts';
 import { groupOf, runOnce } from '../support/once-kit.ts';
 import { needs } from '../support/parts.ts';
-import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm-kit.ts';
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmKit();
+  kit = await createSwarmHarness();
 }, PATIENCE_MS);
 afterAll(() => kit.close());
 

@@ -6,14 +6,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Cloud, LaunchOrder } from '../../bootstrap/cloud.ts';
+import type { Cloud, CloudLaunchRequest } from '../../bootstrap/cloud.ts';
 import { cloudType as localType } from '../../bootstrap/clouds/local/index.ts';
-import { ANSWER_MARK } from '../../bootstrap/clouds/ssh/host-call.ts';
+import { OUTPUT_PREFIX } from '../../bootstrap/clouds/ssh/host-call.ts';
 import { createSshCloud } from '../../bootstrap/clouds/ssh/index.ts';
-import { hasLibrary, LAB_REGION, LAB_TYPE, openCloud, openEc2Lab } from '../support/clouds/ec2-lab.ts';
+import { hasAwsSdk, LAB_REGION, LAB_TYPE, openCloud, openEc2Harness } from '../support/clouds/ec2-lab.ts';
 import { startFakeGoogle } from '../support/clouds/gce.ts';
-import { gceOrder, never, openGce } from '../support/clouds/gce-lab.ts';
-import { openStackLab, stackOrder } from '../support/clouds/openstack-lab.ts';
+import { gceLaunchRequest, never, openGce } from '../support/clouds/gce-lab.ts';
+import { createOpenStackHarness, openStackLaunchRequest } from '../support/clouds/openstack-lab.ts';
 
 const COMMITTEE = { orderId: 'committee-0', count: 1, bundlePort: 4002, dataGB: 96 };
 const LOAD = { orderId: 'load-0', count: 1 };
@@ -21,11 +21,11 @@ const LOAD = { orderId: 'load-0', count: 1 };
 const HUGE_GB = 10_000_000;
 
 /** Launches a committee instance and a load instance in one region. Returns a function that terminates both. */
-async function launchBoth(cloud: Cloud, order: LaunchOrder): Promise<() => Promise<unknown>> {
+async function launchBoth(cloud: Cloud, order: CloudLaunchRequest): Promise<() => Promise<unknown>> {
   const ids: string[] = [];
   for (const changes of [COMMITTEE, LOAD]) {
-    const { instances, refusals } = await cloud.launch({ ...order, ...changes }, never);
-    expect(refusals).toEqual([]);
+    const { instances, errors } = await cloud.launch({ ...order, ...changes }, never);
+    expect(errors).toEqual([]);
     ids.push(...instances.map(({ id }) => id));
   }
   return () => cloud.terminate(order, ids);
@@ -38,10 +38,10 @@ function temporaryFolder(): string {
 }
 
 describe('aws', () => {
-  const client = hasLibrary ? 'library' : 'small';
-  const order = gceOrder({ region: LAB_REGION, machineTypes: [LAB_TYPE], count: 1 });
+  const client = hasAwsSdk ? 'library' : 'small';
+  const order = gceLaunchRequest({ region: LAB_REGION, machineTypes: [LAB_TYPE], count: 1 });
   const openLab = async () => {
-    const lab = await openEc2Lab(client);
+    const lab = await openEc2Harness(client);
     onTestFinished(() => lab.close());
     return lab;
   };
@@ -79,7 +79,7 @@ it('gce gives the committee its own firewall rule and a larger disk, and deletes
   const google = await startFakeGoogle();
   onTestFinished(() => google.close());
   const cloud = await openGce(google);
-  const terminate = await launchBoth(cloud, gceOrder());
+  const terminate = await launchBoth(cloud, gceLaunchRequest());
   const { machines, firewalls } = google.project;
   const names = ['quilt-run1-us-central1-committee', 'quilt-run1-us-central1'];
   expect([...machines.values()].map(({ body }) => body)).toMatchObject([
@@ -90,23 +90,23 @@ it('gce gives the committee its own firewall rule and a larger disk, and deletes
     { targetTags: [names[0]], allowed: [{ ports: ['4001', '4002'] }] },
     { targetTags: [names[1]], allowed: [{ ports: ['4001'] }] },
   ]);
-  expect(await cloud.surroundings?.('us-central1')).toMatchObject({
+  expect(await cloud.listNetworkResources?.('us-central1')).toMatchObject({
     value: names.toSorted().map(() => ({ kind: 'group', runId: 'run1' })),
   });
   await terminate();
-  expect([firewalls.size, google.complaints]).toEqual([0, []]);
+  expect([firewalls.size, google.violations]).toEqual([0, []]);
 });
 
 describe('openstack', () => {
   const openLab = async () => {
-    const lab = await openStackLab('v3');
+    const lab = await createOpenStackHarness('v3');
     onTestFinished(() => lab.close());
     return lab;
   };
 
   it('gives the committee its own security group and a larger volume, and deletes both groups', async () => {
     const { cloud, fake, until, leftovers } = await openLab();
-    const terminate = await launchBoth(cloud, stackOrder('v3', { machineTypes: ['gp.0.2.4'] }));
+    const terminate = await launchBoth(cloud, openStackLaunchRequest('v3', { machineTypes: ['gp.0.2.4'] }));
     const servers = [...fake.project.servers.values()];
     expect(servers.map(({ body }) => body.block_device_mapping_v2)).toMatchObject([[{ volume_size: 100 }], [{ volume_size: 20 }]]);
     const ports = servers.map(({ groups: [id = ''] }) => fake.project.groups.get(id)?.rules.flatMap((rule) => rule.port_range_min ?? []));
@@ -116,8 +116,8 @@ describe('openstack', () => {
 
   it('rejects a flavor whose disk is too small', async () => {
     const { cloud } = await openLab();
-    expect(await cloud.validate(stackOrder('v3', { dataGB: 16 }))).toEqual([]);
-    expect(await cloud.validate(stackOrder('v3', { dataGB: 17 }))).toMatchObject([
+    expect(await cloud.validate(openStackLaunchRequest('v3', { dataGB: 16 }))).toEqual([]);
+    expect(await cloud.validate(openStackLaunchRequest('v3', { dataGB: 17 }))).toMatchObject([
       { message: expect.stringContaining('m1.small has a disk of 20 GB, but this run needs 21 GB') },
     ]);
   });
@@ -131,11 +131,11 @@ it('ssh rejects a host with too little free space', async () => {
       lines: stdout
         .trim()
         .split('\n')
-        .map((line) => line.replace(ANSWER_MARK, '')),
-      refusal: null,
+        .map((line) => line.replace(OUTPUT_PREFIX, '')),
+      error: null,
     };
   });
-  const order = gceOrder({ region: 'lab', machineTypes: ['host'], count: 1, userData: '' });
+  const order = gceLaunchRequest({ region: 'lab', machineTypes: ['host'], count: 1, userData: '' });
   expect(await cloud.validate({ ...order, dataGB: 0 })).toEqual([]);
   expect(await cloud.validate({ ...order, dataGB: HUGE_GB })).toMatchObject([
     { message: expect.stringMatching(/^one has \d+ GB free in /) },
@@ -145,6 +145,6 @@ it('ssh rejects a host with too little free space', async () => {
 it('local rejects instances that need more space than is free', async () => {
   const folder = join(temporaryFolder(), 'not', 'yet');
   const cloud = await localType.create({ environment: () => folder, wallNowMs: () => 0, sleep: async () => {}, random: () => 0 });
-  const refusals = cloud.ok && (await cloud.value.validate(gceOrder({ machineTypes: ['c1'], dataGB: HUGE_GB })));
+  const refusals = cloud.ok && (await cloud.value.validate(gceLaunchRequest({ machineTypes: ['c1'], dataGB: HUGE_GB })));
   expect(refusals).toMatchObject([{ message: expect.stringContaining(`this run needs 3 x ${HUGE_GB} GB`) }]);
 });

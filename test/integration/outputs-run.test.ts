@@ -11,14 +11,14 @@ import { readExposition } from '../support/exposition.ts';
 import { type MetricsReceiver, startMetricsReceiver } from '../support/metrics-receiver.ts';
 import { long } from '../support/parts.ts';
 import { readWriteRequest } from '../support/remote-write-reader.ts';
-import { createSwarmKit, nodeFolder, PATIENCE_MS, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
+import { createSwarmHarness, nodeFolder, PATIENCE_MS, type SwarmHarness, seedFolder } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 import { expectPassed } from '../support/verdicts.ts';
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 const receivers: MetricsReceiver[] = [];
 beforeAll(async () => {
-  kit = await createSwarmKit();
+  kit = await createSwarmHarness();
 }, PATIENCE_MS);
 afterAll(async () => {
   await kit.close();
@@ -26,9 +26,9 @@ afterAll(async () => {
 });
 
 async function receiver(status?: number): Promise<MetricsReceiver> {
-  const made = await startMetricsReceiver(status);
-  receivers.push(made);
-  return made;
+  const started = await startMetricsReceiver(status);
+  receivers.push(started);
+  return started;
 }
 
 const valuesOf = (summary: Summary, metric: string): Record<string, number> =>
@@ -101,28 +101,28 @@ describe('a run with outputs', () => {
     const scenario = kit.scenario('outputs', { holdS: 9 });
     const ran = kit.start('run', scenario, '--nodes', '2', '--json', '--metrics-listen', '0', ...outs);
     // Scrape a node during the run.
-    const said = (): string | undefined => {
+    const expected = (): string | undefined => {
       try {
         return /metrics at (\S+)/.exec(readFileSync(join(nodeFolder(kit.runFolder(), 1), 'output.log'), 'utf8'))?.[1];
       } catch {
         return undefined;
       }
     };
-    await until('the address of a node', () => said() !== undefined, PATIENCE_MS);
+    await until('the address of a node', () => expected() !== undefined, PATIENCE_MS);
     let page = '';
     await until(
       'the page has metrics',
       async () => {
-        page = await fetch(said() ?? '').then((answer) => answer.text());
+        page = await fetch(expected() ?? '').then((response) => response.text());
         return page.includes('quilt_http_reqs_total');
       },
       PATIENCE_MS,
     );
-    expect(readExposition(page).complaints).toEqual([]);
-    const open = await fetch(said() ?? '', { headers: { accept: 'application/openmetrics-text' } });
+    expect(readExposition(page).errors).toEqual([]);
+    const open = await fetch(expected() ?? '', { headers: { accept: 'application/openmetrics-text' } });
     expect(open.headers.get('content-type')).toContain('application/openmetrics-text');
-    expect(readExposition(await open.text(), true).complaints).toEqual([]);
-    expect((await fetch(new URL('/other', said()))).status).toBe(404);
+    expect(readExposition(await open.text(), true).errors).toEqual([]);
+    expect((await fetch(new URL('/other', expected()))).status).toBe(404);
 
     expectPassed(await ran.ended, ran.out(), ran.err());
     const summary = JSON.parse(ran.out()) as Summary;
@@ -187,13 +187,13 @@ describe('a run with outputs', () => {
       const summary = JSON.parse(out()) as Summary;
       expect(summary.load.total).toMatchObject({ started: 12, finished: 12, failed: 0 });
       const log = readFileSync(join(nodeFolder(kit.runFolder(), 1), 'node.log'), 'utf8');
-      for (const said of [
+      for (const expected of [
         'rejected a batch with status 403: no room for this',
         'returned 503',
         'were not delivered',
         'cannot be reached: ECONNREFUSED',
       ])
-        expect(log).toContain(said);
+        expect(log).toContain(expected);
       const seedLog = readFileSync(join(seedFolder(kit.runFolder()), 'node.log'), 'utf8');
       expect(seedLog).toContain('--out csv=/dev/full stopped after a write error: ENOSPC');
       expect(kit.processes()).toEqual([]);
@@ -206,9 +206,9 @@ describe('a run with outputs', () => {
     ['a password in an address', ['--out', 'otlp=http://me:hunter2@127.0.0.1'], 'must not contain credentials'],
     ['a file that cannot be written', ['--out', 'csv=nowhere/rows.csv'], 'cannot be written'],
     ['a port on all interfaces without an explicit address', ['--metrics-listen', ':9464'], '0.0.0.0:PORT'],
-  ])('rejects %s before anything starts', { timeout: PATIENCE_MS }, async (_what, flags, said) => {
+  ])('rejects %s before anything starts', { timeout: PATIENCE_MS }, async (_what, flags, expected) => {
     const { code, err } = await kit.run('run', kit.scenario('refused', { holdS: 1 }), '--nodes', '1', ...flags);
-    expect(err()).toContain(said);
+    expect(err()).toContain(expected);
     expect(err()).not.toContain('hunter2');
     expect(code).toBe(104);
   });
@@ -226,8 +226,8 @@ describe('a run with outputs', () => {
     const join = await kit.run('join', seed.out().trim(), '--out', 'json=rows.json');
     expect(join.err()).toContain('--out json only works with run, seed and launch');
     expect(join.code).toBe(104);
-    const page = await fetch(/metrics at (\S+)/.exec(seed.err())?.[1] ?? '').then((answer) => answer.text());
-    expect(readExposition(page)).toMatchObject({ complaints: [] });
+    const page = await fetch(/metrics at (\S+)/.exec(seed.err())?.[1] ?? '').then((response) => response.text());
+    expect(readExposition(page)).toMatchObject({ errors: [] });
     expect(page).toContain('quilt_node_info{node="seed"');
     seed.child.kill('SIGINT');
     await seed.ended;

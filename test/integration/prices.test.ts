@@ -6,9 +6,9 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { currentPrices, keepSpotRows, readSpotRows } from '../../node/commands/parts/price-tables.ts';
+import { cacheSpotRows, currentPrices, readSpotRows } from '../../node/commands/parts/price-tables.ts';
 import { type FakeEc2, KEY_ID, startFakeEc2 } from '../support/clouds/ec2.ts';
-import { hasLibrary } from '../support/clouds/ec2-lab.ts';
+import { hasAwsSdk } from '../support/clouds/ec2-lab.ts';
 import { type FakePriceList, startPriceList } from '../support/clouds/price-list.ts';
 import { builtProgram } from '../support/shared-build.ts';
 
@@ -46,7 +46,7 @@ describe('prices', () => {
     expect(out).toMatch(/c7i\.large +2 cores {2}\d/);
   });
 
-  it.skipIf(!hasLibrary)('are refreshed, cached, and used by the next estimate', async () => {
+  it.skipIf(!hasAwsSdk)('are refreshed, cached, and used by the next estimate', async () => {
     const mix = ['plan', scenario, '--mix', 'aws:eu-central-1', '--spot-percent', '100', '--json'];
     expect(JSON.parse((await quilt(...mix)).out).machines[0].markets).toEqual(['on-demand']);
     expect(await quilt('prices', '--refresh', 'aws:eu-central-1')).toMatchObject({
@@ -77,7 +77,7 @@ describe('cached prices', () => {
 
   it('expire when they are old, and are ignored when they cannot be read', () => {
     const path = join(folder, 'kept.json');
-    keepSpotRows([row, { ...row, machineType: 'c6i.large', readWallMs: 8.64e15 }], path);
+    cacheSpotRows([row, { ...row, machineType: 'c6i.large', readWallMs: 8.64e15 }], path);
     expect(JSON.parse(readFileSync(path, 'utf8')).spot.length).toBe(2);
     expect(readSpotRows(path).map(({ machineType }) => machineType)).toEqual(['c6i.large']);
     writeFileSync(path, '{"spot": [1]}');
@@ -86,8 +86,8 @@ describe('cached prices', () => {
 
   it('are found from any folder, including those that release 0.1 stored in one', () => {
     const [user, old] = [join(folder, 'user.json'), join(folder, 'old.json')];
-    keepSpotRows([{ ...row, spotUsdPerHour: 0.05, readWallMs: 8.64e15 }], user);
-    keepSpotRows(
+    cacheSpotRows([{ ...row, spotUsdPerHour: 0.05, readWallMs: 8.64e15 }], user);
+    cacheSpotRows(
       [
         { ...row, readWallMs: 8.63e15 },
         { ...row, machineType: 'c6i.large', readWallMs: 8.63e15 },

@@ -7,18 +7,18 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { LaunchOrder } from '../../bootstrap/cloud.ts';
+import type { CloudLaunchRequest } from '../../bootstrap/cloud.ts';
 import { cloudType } from '../../bootstrap/clouds/local/index.ts';
 import { createLaunchJournal } from '../../bootstrap/launch-journal.ts';
 import { wallNowMs } from '../../node/adapters/clock.ts';
 import { KEY_ID } from '../support/clouds/ec2.ts';
-import { type Ec2Lab, hasLibrary, LAB_REGION, LAB_TYPE, openEc2Lab } from '../support/clouds/ec2-lab.ts';
+import { type Ec2Harness, hasAwsSdk, LAB_REGION, LAB_TYPE, openEc2Harness } from '../support/clouds/ec2-lab.ts';
 import { BUILD_MS_MAX, builtProgram } from '../support/shared-build.ts';
 import { until } from '../support/until.ts';
 
 const PATIENCE_MS = 60_000;
 const never = new AbortController().signal;
-const order = (runId: string, expiresWallMs: number): LaunchOrder => ({
+const order = (runId: string, expiresWallMs: number): CloudLaunchRequest => ({
   runId,
   orderId: 'o-0',
   expiresWallMs,
@@ -54,11 +54,11 @@ function start(...args: string[]) {
   const child = spawn(process.execPath, [entry, 'reap', ...args], { cwd: folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
   started.push(child);
   let said = '';
-  const hear = (bytes: Buffer): void => {
+  const collect = (bytes: Buffer): void => {
     said += bytes;
   };
-  child.stdout.on('data', hear);
-  child.stderr.on('data', hear);
+  child.stdout.on('data', collect);
+  child.stderr.on('data', collect);
   const ended = new Promise<{ code: number | null; said: string }>((done) => child.on('close', (code) => done({ code, said })));
   return { child, ended, said: () => said };
 }
@@ -83,21 +83,21 @@ it("does not treat an account as empty if it is not the launch's account", async
   expect(journal.read().records).toEqual([record]);
 });
 
-const title = hasLibrary ? 'at EC2' : 'at EC2: SKIPPED, nothing tested: @aws-sdk/client-ec2 is not installed';
-describe.skipIf(!hasLibrary)(title, { timeout: PATIENCE_MS }, () => {
-  let lab: Ec2Lab;
-  let passing: NodeJS.Timeout;
+const title = hasAwsSdk ? 'at EC2' : 'at EC2: SKIPPED, nothing tested: @aws-sdk/client-ec2 is not installed';
+describe.skipIf(!hasAwsSdk)(title, { timeout: PATIENCE_MS }, () => {
+  let lab: Ec2Harness;
+  let ticker: NodeJS.Timeout;
   beforeEach(async () => {
-    lab = await openEc2Lab('small');
+    lab = await openEc2Harness('small');
     lab.fake.dateBy(wallNowMs);
     environment = { ...environment, AWS_ENDPOINT_URL_EC2: lab.fake.url, AWS_ACCESS_KEY_ID: KEY_ID, AWS_SECRET_ACCESS_KEY: 'made-up' };
     await lab.cloud.launch(order('rold', 1), never);
     await lab.cloud.launch(order('rnew', 4e12), never);
     // Advances the mock's time, because instances take time to terminate.
-    passing = setInterval(() => lab.fake.advance(5_000), 50);
+    ticker = setInterval(() => lab.fake.advance(5_000), 50);
   });
   afterEach(async () => {
-    clearInterval(passing);
+    clearInterval(ticker);
     await lab.close();
   });
 
@@ -145,11 +145,11 @@ it('watches until Ctrl-C, and terminates expired runs', { timeout: PATIENCE_MS }
     .split('\n')
     .map((line) => JSON.parse(line) as { event: string; run?: string });
   expect(events.filter(({ event }) => event === 'ended').map(({ run }) => run)).toEqual(['rold']);
-  const { ended } = await local.value.terminate(
+  const { terminated } = await local.value.terminate(
     { region: 'eu', runId: 'rnew' },
     instances.map(({ id }) => id),
   );
-  expect(ended).toHaveLength(2);
+  expect(terminated).toHaveLength(2);
   const listed = await local.value.list({ region: 'eu', runId: 'rold' });
   expect(listed.ok && listed.value.map(({ state }) => state)).toEqual(['gone', 'gone']);
 });

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { afterEach, describe, expect, it } from 'vitest';
 import { needsRoot } from '../support/parts.ts';
 import { dropDatagrams } from '../support/peers/nft-loss.ts';
-import { counterOf, rateOf, startLab, trendOf, type WorkerLab } from '../support/worker-lab.ts';
+import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../support/worker-lab.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 afterEach(async () => {
@@ -22,11 +22,11 @@ async function startEcho(): Promise<number> {
   return socket.address().port;
 }
 
-async function stream(port: number, behavior: object, count = 10, ms = 2500): Promise<WorkerLab> {
+async function stream(port: number, behavior: object, count = 10, ms = 2500): Promise<WorkerHarness> {
   const load = { endpoints: count, shape: [{ step: count, for: `${ms}ms` }] };
   const whole = { streams: [{ to: `127.0.0.1:${port}`, audio: 'audio-80k' }], joinedWhen: 'media', ...behavior };
   const scenario = JSON.stringify({ name: 'streams', groups: { streams: { type: 'rtp', load, behavior: whole } } });
-  const lab = await startLab({ scenario, targets: [`127.0.0.1:${port}`] });
+  const lab = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
   cleanups.push(() => lab.close());
   await lab.runAll();
   return lab;

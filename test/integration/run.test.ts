@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { readWindows } from '../../node/runtime/run-folder.ts';
-import { createSwarmKit, nodeFolder, PATIENCE_MS, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
+import { createSwarmHarness, nodeFolder, PATIENCE_MS, type SwarmHarness, seedFolder } from '../support/swarm-kit.ts';
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmKit();
+  kit = await createSwarmHarness();
   kit.scenario('lost', { holdS: 1, url: 'http://nowhere.invalid:80' });
 }, PATIENCE_MS);
 afterAll(() => kit.close());
@@ -78,9 +78,9 @@ describe('run', () => {
     ['a target that does not resolve', ['run', 'lost.yaml'], 'nowhere.invalid'],
     ['a truncated ticket', ['join', 'quilt2-abcdefgh'], 'the ticket is incomplete'],
     ['a missing run folder', ['status', 'runs/none'], 'the run folder runs/none does not exist'],
-  ])('rejects %s with 104 before anything starts', { timeout: PATIENCE_MS }, async (_what, args, said) => {
+  ])('rejects %s with 104 before anything starts', { timeout: PATIENCE_MS }, async (_what, args, expected) => {
     const { code, err } = await kit.run(...args);
-    expect(err()).toContain(said);
+    expect(err()).toContain(expected);
     expect(code).toBe(104);
     expect(kit.processes()).toEqual([]);
   });

@@ -10,20 +10,20 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { parseScoutFile } from '../../node/scout/allow-file.ts';
 import { READ_BYTES_MAX } from '../../node/scout/meters/log-tail.ts';
-import { openMeters } from '../../node/scout/meters/meters.ts';
-import { figuresOf } from '../support/host-figures.ts';
+import { openHostMeters } from '../../node/scout/meters/meters.ts';
+import { metricValuesOf } from '../support/host-figures.ts';
 import { needFor } from '../support/parts.ts';
 
 function watching(written: object) {
   const file = parseScoutFile(JSON.stringify(written), 'scout.yaml');
   if (!file.ok) throw new Error(JSON.stringify(file.problems));
   const said: string[] = [];
-  const meters = openMeters({ file: file.value, labels: {}, complain: (sentence) => said.push(sentence) });
+  const meters = openHostMeters({ file: file.value, labels: {}, reportError: (sentence) => said.push(sentence) });
   onTestFinished(meters.close);
   const look = async () => {
     const series = meters.take(1000);
     await meters.settled();
-    return figuresOf(series);
+    return metricValuesOf(series);
   };
   return { said, look, lookTwice: () => look().then(look) };
 }

@@ -7,9 +7,9 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Cloud } from '../../bootstrap/cloud.ts';
 import { createAwsCloud } from '../../bootstrap/clouds/aws/index.ts';
-import { loadLibrary, openClient } from '../../bootstrap/clouds/aws/sdk.ts';
+import { loadAwsSdk, openAwsClient } from '../../bootstrap/clouds/aws/sdk.ts';
 import { PROXY_PAGE, startFakeEc2 } from '../support/clouds/ec2.ts';
-import { componentsOf, hasLibrary, LAB_REGION } from '../support/clouds/ec2-lab.ts';
+import { componentsOf, hasAwsSdk, LAB_REGION } from '../support/clouds/ec2-lab.ts';
 import { startFakeGoogle } from '../support/clouds/gce.ts';
 import { region as gceRegion, openGce } from '../support/clouds/gce-lab.ts';
 import { startFakeOpenStack } from '../support/clouds/openstack.ts';
@@ -87,16 +87,16 @@ describe.each<[string, string, () => Promise<{ cloud: Cloud; close(): Promise<vo
   });
 });
 
-it.skipIf(!hasLibrary)('aws times out if it never responds, even when terminating instances', async () => {
-  const library = await loadLibrary();
+it.skipIf(!hasAwsSdk)('aws times out if it never responds, even when terminating instances', async () => {
+  const library = await loadAwsSdk();
   if (!library.ok) throw new Error('the library is installed but does not load');
   const ec2 = await startFakeEc2();
   const components = componentsOf(ec2, { AWS_ENDPOINT_URL_EC2: url() });
   const { environment } = components;
-  const sendTo = (region: string) => openClient(library.value, { environment, region, answerMsMax: WAIT_MS }).send;
+  const sendTo = (region: string) => openAwsClient(library.value, { environment, region, responseMsMax: WAIT_MS }).send;
   const cloud = createAwsCloud({ ...components, sendTo });
-  const { ended, refusals } = await cloud.terminate({ region: LAB_REGION, runId: 'run1' }, ['i-00000001']);
-  expect({ ended, refusals }).toMatchObject({ ended: [], refusals: [{ cause: 'unreachable' }] });
+  const { terminated, errors } = await cloud.terminate({ region: LAB_REGION, runId: 'run1' }, ['i-00000001']);
+  expect({ ended: terminated, refusals: errors }).toMatchObject({ ended: [], refusals: [{ cause: 'unreachable' }] });
   expect(calls).toBeGreaterThan(1);
   await ec2.close();
 });

@@ -5,14 +5,14 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import type { TargetOptions } from '../../tools/target/options.ts';
 import { startTarget } from '../../tools/target/target.ts';
-import { counterOf, rateOf, startLab, trendOf, type WorkerLab } from '../support/worker-lab.ts';
+import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../support/worker-lab.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-const causesOf = (lab: WorkerLab): string[] => [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
+const causesOf = (lab: WorkerHarness): string[] => [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
 
 interface Call {
   readonly settings?: Partial<TargetOptions>;
@@ -52,12 +52,12 @@ async function call({
     },
   };
   const scenario = JSON.stringify({ name: 'calls', meetings, groups: { people: group } });
-  const lab = await startLab({ scenario, targets: [new URL(target.url).host, '127.0.0.1:*'] });
+  const lab = await startWorkerHarness({ scenario, targets: [new URL(target.url).host, '127.0.0.1:*'] });
   cleanups.push(() => lab.close());
   const provisioning = lab.shards.filter(({ kind }) => kind === 'meetings');
   for (const shard of provisioning) {
     lab.host.handle({ type: 'provision', id: `${shard.id}.1`, shard, meetings: [0, 1] });
-    const { facts } = await lab.said('provisioned');
+    const { facts } = await lab.waitForMessage('provisioned');
     lab.host.handle({ type: 'meetings', facts });
   }
   await lab.runAll();
@@ -190,7 +190,7 @@ describe('target failures', () => {
       groups: { people: { type: 'sip', load: { endpoints: 1, shape: [{ step: 1, for: '1s' }] }, behavior } },
     });
     await fetch(`${target.url}/api/meetings`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"title":"m"}' });
-    const lab = await startLab({ scenario, targets: [`127.0.0.1:${target.sipPort}`] });
+    const lab = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${target.sipPort}`] });
     cleanups.push(() => lab.close());
     await lab.runAll();
     expect(causesOf(lab)).toEqual(['target sdp-media-target-refused']);

@@ -7,10 +7,10 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
 import { needs, needsRoot } from '../support/parts.ts';
 import { startKamailio } from '../support/peers/kamailio.ts';
-import { type Faults, startLossyProxy } from '../support/peers/lossy-proxy.ts';
+import { type LossyProxyFaults, startLossyProxy } from '../support/peers/lossy-proxy.ts';
 import { runSippUac, startSippUas } from '../support/peers/sipp.ts';
 import { startCapture } from '../support/peers/tshark.ts';
-import { counterOf, rateOf, startLab, trendOf, type WorkerLab } from '../support/worker-lab.ts';
+import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../support/worker-lab.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 afterEach(async () => {
@@ -18,11 +18,11 @@ afterEach(async () => {
 });
 
 const xml = (name: string): string => readFileSync(fileURLToPath(new URL(`../support/sipp/${name}`, import.meta.url)), 'utf8');
-const causesOf = (lab: WorkerLab): string[] => [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
+const causesOf = (lab: WorkerHarness): string[] => [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
 const forMs = (count: number, ms: number) => ({ endpoints: count, shape: [{ step: count, for: `${ms}ms` }] });
 
-async function labOf(groups: object, host = '127.0.0.1'): Promise<WorkerLab> {
-  const lab = await startLab({ scenario: JSON.stringify({ name: 'peers', groups }), targets: [`${host}:*`] });
+async function labOf(groups: object, host = '127.0.0.1'): Promise<WorkerHarness> {
+  const lab = await startWorkerHarness({ scenario: JSON.stringify({ name: 'peers', groups }), targets: [`${host}:*`] });
   cleanups.push(() => lab.close());
   return lab;
 }
@@ -76,7 +76,7 @@ describe.skipIf(sipp.isMissing)(sipp.title('SIPp'), () => {
     { seed: 1, loss: 0.1 },
     { seed: 2, repeat: 0.3 },
     { seed: 3, swap: 0.3 },
-  ] satisfies Faults[])('is reachable over an unreliable network: %o', async (faults) => {
+  ] satisfies LossyProxyFaults[])('is reachable over an unreliable network: %o', async (faults) => {
     const uas = await startSippUas('uas', { isEchoing: false });
     cleanups.push(uas.stop);
     const proxy = await startLossyProxy(uas.port, faults);
@@ -196,7 +196,7 @@ describe.skipIf(decoder.isMissing)(decoder.title('tshark'), () => {
     expect(new Set(capture.decode('rtpevent', ['rtpevent.event_id'], asSip))).toEqual(new Set(['4', '2', '11']));
     expect(capture.decode('rtcp', ['rtcp.pt'], asSip).length).toBeGreaterThan(1);
     // Warnings are ignored, because tshark emits one for each H.264 slice that it does not decode.
-    const marks = capture.decode('_ws.malformed or _ws.expert.severity == error', ['frame.number', '_ws.expert.message'], asSip);
-    expect(marks).toEqual([]);
+    const decodeErrors = capture.decode('_ws.malformed or _ws.expert.severity == error', ['frame.number', '_ws.expert.message'], asSip);
+    expect(decodeErrors).toEqual([]);
   });
 });

@@ -16,7 +16,7 @@ import type { Phone } from '../support/peers/phone.ts';
 import { freePort } from '../support/peers/ports.ts';
 import { startCapture } from '../support/peers/tshark.ts';
 import { until } from '../support/until.ts';
-import { counterOf, rateOf, startLab, trendOf, type WorkerLab } from '../support/worker-lab.ts';
+import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../support/worker-lab.ts';
 
 type Test = Pick<TestContext, 'onTestFinished'>;
 
@@ -26,10 +26,10 @@ async function started<T extends { stop: () => Promise<void> }>({ onTestFinished
   return peer;
 }
 
-async function labOf({ onTestFinished }: Test, behavior: object, ms: number): Promise<WorkerLab> {
+async function labOf({ onTestFinished }: Test, behavior: object, ms: number): Promise<WorkerHarness> {
   const load = { endpoints: 1, shape: [{ step: 1, for: `${ms}ms` }] };
   const groups = { people: { type: 'sip', load, gracefulStop: '2s', behavior } };
-  const lab = await startLab({ scenario: JSON.stringify({ name: 'phones', groups }), targets: ['127.0.0.1:*'] });
+  const lab = await startWorkerHarness({ scenario: JSON.stringify({ name: 'phones', groups }), targets: ['127.0.0.1:*'] });
   onTestFinished(() => lab.close());
   return lab;
 }
@@ -46,8 +46,8 @@ const reachableAt = (port: number, more: object = {}) => ({
   register: { registrar: 'sip:sut.test', expires: '1m' },
   ...more,
 });
-const registrationsOf = (lab: WorkerLab): number => trendOf(lab.metric('sip_register_duration')).count;
-const packetsOf = (lab: WorkerLab, direction: 'sent' | 'received', media = 'audio'): number =>
+const registrationsOf = (lab: WorkerHarness): number => trendOf(lab.metric('sip_register_duration')).count;
+const packetsOf = (lab: WorkerHarness, direction: 'sent' | 'received', media = 'audio'): number =>
   counterOf(lab.metric(`sip_rtp_packets_${direction}`, { media }));
 
 const need = needs('baresip', 'linphone-daemon', 'kamailio');

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { RegistrationEvent, RequestResult, SipTransportName } from '../../node/sip/types.ts';
+import type { SipRegistrationEvent, SipRequestResult, SipTransportName } from '../../node/sip/types.ts';
 import { selfSigned } from '../../tools/self-signed.ts';
 import { closeAll, type Endpoint, HOST, startEndpoint, tcpPeer, udpPeer } from '../support/sipstack-loopback.ts';
 import { headerIn, peerRequest, replyText, SDP, tagIn } from '../support/sipstack-wire.ts';
@@ -16,7 +16,7 @@ afterEach(closeAll);
 const uriOf = ({ port }: Endpoint, transport: SipTransportName = 'udp', user = 'someone'): string =>
   `sip:${user}@${HOST}:${port}${transport === 'udp' ? '' : `;transport=${transport}`}`;
 
-const ask = (endpoint: Endpoint, target: string): Promise<RequestResult> =>
+const sendOptions = (endpoint: Endpoint, target: string): Promise<SipRequestResult> =>
   new Promise((resolve) => endpoint.agent.request({ method: 'OPTIONS', target, onResult: resolve }));
 
 describe('a call', () => {
@@ -26,19 +26,19 @@ describe('a call', () => {
     const caller = await startEndpoint({ transport, stack });
     const called = await startEndpoint({ transport, stack });
     const call = caller.invite(uriOf(called, transport));
-    await caller.told('answered 200');
-    await called.told('answered 200');
+    await caller.waitForEvent('answered 200');
+    await called.waitForEvent('answered 200');
     call.options();
-    await caller.told('response OPTIONS 200');
+    await caller.waitForEvent('response OPTIONS 200');
     call.info('text/plain', 'hello');
-    await called.told('info');
+    await called.waitForEvent('info');
     call.reinvite(SDP);
-    await caller.told('response INVITE 200');
+    await caller.waitForEvent('response INVITE 200');
     called.incoming[0]?.update(SDP);
-    await called.told('response UPDATE 200');
+    await called.waitForEvent('response UPDATE 200');
     called.incoming[0]?.hangUp();
-    await caller.told('ended by remote');
-    await called.told('ended by local');
+    await caller.waitForEvent('ended by remote');
+    await called.waitForEvent('ended by local');
     expect([...caller.counts.keys(), ...called.counts.keys()]).toEqual([]);
     expect(caller.stack.gauges().calls + called.stack.gauges().calls).toBe(0);
     // One connection in each direction, because in-dialog requests go to the Contact.
@@ -59,7 +59,7 @@ describe('a call', () => {
     const called = await startEndpoint({ transport: 'tls', stack: { tls: { ...selfSigned(), isVerified: true } } });
     const caller = await startEndpoint({ transport: 'tls', stack: { tls: { isVerified: false } } });
     caller.invite(uriOf(called, 'tls'));
-    await caller.told('answered 200');
+    await caller.waitForEvent('answered 200');
     expect(called.stack.gauges().connections).toBe(1);
   });
 
@@ -95,8 +95,8 @@ describe('a call', () => {
 describe('responses', () => {
   it('responds to OPTIONS with 200, or 404 for an unknown user', async () => {
     const endpoint = await startEndpoint();
-    expect(await ask(await startEndpoint(), uriOf(endpoint))).toMatchObject({ status: 200, cause: null });
-    expect(await ask(await startEndpoint(), uriOf(endpoint, 'udp', 'nobody'))).toMatchObject({ status: 404 });
+    expect(await sendOptions(await startEndpoint(), uriOf(endpoint))).toMatchObject({ status: 200, cause: null });
+    expect(await sendOptions(await startEndpoint(), uriOf(endpoint, 'udp', 'nobody'))).toMatchObject({ status: 404 });
   });
 
   it('follows a redirect to the highest-priority contact', async () => {
@@ -105,7 +105,7 @@ describe('responses', () => {
     const contact: [string, string] = ['Contact', `<sip:x@${HOST}:1>;q=0.1, <${uriOf(last)}>;q=0.9`];
     const first = await startEndpoint({ onInvite: (call) => call.reject(302, 'Moved', [contact]) });
     caller.invite(uriOf(first));
-    await caller.told('answered 200');
+    await caller.waitForEvent('answered 200');
     expect(last.incoming).toHaveLength(1);
   });
 
@@ -114,7 +114,7 @@ describe('responses', () => {
     const proxy = await startEndpoint({ onInvite: (call) => call.reject(302, 'Moved', [['Contact', `<${uriOf(last)}>`]]) });
     const caller = await startEndpoint({ agent: { outboundProxy: `sip:${HOST}:${proxy.port};lr` } });
     caller.invite('sip:someone@example.com');
-    await caller.told('answered 200');
+    await caller.waitForEvent('answered 200');
     expect(last.incoming).toHaveLength(1);
   });
 
@@ -122,7 +122,7 @@ describe('responses', () => {
     const caller = await startEndpoint();
     const circle: Endpoint = await startEndpoint({ onInvite: (call) => call.reject(302, 'Moved', [['Contact', `<${uriOf(circle)}>`]]) });
     caller.invite(uriOf(circle), { redirectsMax: 3 });
-    await caller.told('failed redirect-limit 302 Moved');
+    await caller.waitForEvent('failed redirect-limit 302 Moved');
     expect(circle.incoming).toHaveLength(4);
   });
 
@@ -162,11 +162,11 @@ describe('a registration', () => {
       else if (proven !== nonce) peer.send(replyText(text, 401, challenge(proven !== null)));
       else peer.send(replyText(text, 200, { headers: [`Contact: ${headerIn(text, 'Contact').replace(/expires=\d+/, 'expires=1')}`] }));
     });
-    const told: RegistrationEvent[] = [];
+    const told: SipRegistrationEvent[] = [];
     const registration = endpoint.agent.register({
       registrar: `sip:${HOST}:${registrar.port}`,
       expiresS: 60,
-      refreshShare: 0.05,
+      refreshFraction: 0.05,
       onState: (event) => void told.push(event),
     });
     await until('it was refreshed', () => told.length === 2);
@@ -178,8 +178,8 @@ describe('a registration', () => {
     expect(told[1]).toMatchObject({ kind: 'registered', isRefresh: true, challenges: 0 });
     expect(told.filter((event) => event.kind === 'registered' && event.isRefresh && event.challenges === 1)).toHaveLength(1);
     expect(told.at(-1)).toMatchObject({ status: 200 });
-    expect(registrar.heard.filter((text) => headerIn(text, 'Expires') === '60')).toHaveLength(1);
-    expect(new Set(registrar.heard.map((text) => headerIn(text, 'Call-ID'))).size).toBe(1);
+    expect(registrar.received.filter((text) => headerIn(text, 'Expires') === '60')).toHaveLength(1);
+    expect(new Set(registrar.received.map((text) => headerIn(text, 'Call-ID'))).size).toBe(1);
   });
 
   it('fails without looping when the password is wrong', async () => {
@@ -188,7 +188,7 @@ describe('a registration', () => {
     const registrar = await udpPeer(endpoint.port, (text, peer) => {
       peer.send(replyText(text, 401, { headers: [`WWW-Authenticate: Digest realm="r", nonce="n${++asked}", qop="auth"`] }));
     });
-    const told: RegistrationEvent[] = [];
+    const told: SipRegistrationEvent[] = [];
     endpoint.agent.register({ registrar: `sip:${HOST}:${registrar.port}`, expiresS: 60, onState: (event) => void told.push(event) });
     await until('it has failed', () => told.length > 0);
     expect(told).toMatchObject([{ kind: 'failed', cause: 'auth-rejected', status: 401 }]);
@@ -203,7 +203,7 @@ describe('a registration', () => {
       const challenge = `WWW-Authenticate: Digest realm="r", nonce="n${isKnown ? asked : ++asked}", qop="auth"`;
       peer.send(isKnown ? replyText(text, 200) : replyText(text, 401, { headers: [challenge] }));
     });
-    const told: RegistrationEvent[] = [];
+    const told: SipRegistrationEvent[] = [];
     endpoint.agent.register({ registrar: `sip:${HOST}:${registrar.port}`, expiresS: 60, onState: (event) => void told.push(event) });
     await until('it is answered', () => told.length > 0);
     expect(told).toMatchObject([{ kind: 'registered', challenges: 2 }]);
@@ -218,7 +218,7 @@ describe('a registration', () => {
     });
     await new Promise<void>((resolve) => registrar.listen(0, HOST, resolve));
     const { port } = registrar.address() as AddressInfo;
-    const told: RegistrationEvent[] = [];
+    const told: SipRegistrationEvent[] = [];
     endpoint.agent.register({
       registrar: `sip:${HOST}:${port};transport=tcp`,
       expiresS: 600,
@@ -245,9 +245,9 @@ describe('strangers', () => {
     const uri = uriOf(called);
     const invite = { uri, at: `${HOST}:${caller.port}` };
     caller.send(peerRequest('INVITE', { ...invite, body: SDP }));
-    const dialog = { uri, callId: 'call', fromTag: 'peer', toTag: tagIn(await caller.hears('SIP/2.0 200'), 'To') };
+    const dialog = { uri, callId: 'call', fromTag: 'peer', toTag: tagIn(await caller.waitForMessage('SIP/2.0 200'), 'To') };
     caller.send(peerRequest('ACK', { ...invite, ...dialog, branch: 'z9hG4bK-ack' }));
-    await called.told('answered 200');
+    await called.waitForEvent('answered 200');
     const forge = (part: object): void =>
       stranger.send(
         peerRequest('BYE', { at: `${HOST}:${stranger.port}`, ...dialog, cseq: 9, branch: `z9hG4bK-${Object.keys(part)}`, ...part }),
@@ -255,7 +255,7 @@ describe('strangers', () => {
     forge({ fromTag: 'guess' });
     forge({ callId: 'guess' });
     forge({ toTag: 'guess' });
-    await stranger.hears('SIP/2.0 481', 2);
+    await stranger.waitForMessage('SIP/2.0 481', 2);
     expect(called.counts).toEqual(
       new Map([
         ['forged', 2],
@@ -264,7 +264,7 @@ describe('strangers', () => {
     );
     expect(called.stack.gauges().calls).toBe(1);
     caller.send(peerRequest('BYE', { ...invite, ...dialog, cseq: 2 }));
-    expect(headerIn(await caller.hears('SIP/2.0 200', 1), 'CSeq')).toBe('2 BYE');
+    expect(headerIn(await caller.waitForMessage('SIP/2.0 200', 1), 'CSeq')).toBe('2 BYE');
     expect(called.events).toEqual(['answered 200', 'ended by remote']);
   });
 
@@ -275,7 +275,7 @@ describe('strangers', () => {
       self.send(replyText(text, 603).replace('From: ', `${other}From: `));
       self.send(replyText(text, 200));
     });
-    expect(await ask(endpoint, `sip:${HOST}:${peer.port}`)).toMatchObject({ status: 200 });
+    expect(await sendOptions(endpoint, `sip:${HOST}:${peer.port}`)).toMatchObject({ status: 200 });
     expect(endpoint.counts.get('stray-response')).toBe(1);
   });
 
@@ -289,10 +289,10 @@ describe('strangers', () => {
     stranger.send('not sip at all\r\n\r\n');
     stranger.send(Buffer.alloc(600, 0xff));
     stranger.send(peerRequest('OPTIONS', { at, uri: uriOf(endpoint) }).replace(/^Call-ID: .*\r\n/m, ''));
-    for (const kind of ['stray-response', 'stray-ack', 'keep-alive']) await endpoint.counted(kind);
-    expect(await ask(endpoint, uriOf(endpoint))).toMatchObject({ status: 200 });
+    for (const kind of ['stray-response', 'stray-ack', 'keep-alive']) await endpoint.waitForCount(kind);
+    expect(await sendOptions(endpoint, uriOf(endpoint))).toMatchObject({ status: 200 });
     expect([...endpoint.counts].filter(([kind]) => kind.startsWith('malformed-')).reduce((sum, [, count]) => sum + count, 0)).toBe(3);
-    expect(await stranger.hears('SIP/2.0 400')).toContain('CSeq: 1 OPTIONS');
+    expect(await stranger.waitForMessage('SIP/2.0 400')).toContain('CSeq: 1 OPTIONS');
     expect(endpoint.stack.gauges().calls).toBe(0);
   });
 });
@@ -308,10 +308,10 @@ describe('TCP', () => {
       peer.send(Buffer.of(byte));
       await new Promise((resolve) => setImmediate(resolve));
     }
-    await peer.hears('SIP/2.0 200');
+    await peer.waitForMessage('SIP/2.0 200');
     peer.send([2, 3, 4].map((cseq) => requestOf(endpoint, peer.port, cseq)).join('\r\n'));
-    await peer.hears('SIP/2.0 200', 3);
-    expect(peer.heard.map((text) => headerIn(text, 'CSeq'))).toEqual([1, 2, 3, 4].map((cseq) => `${cseq} OPTIONS`));
+    await peer.waitForMessage('SIP/2.0 200', 3);
+    expect(peer.received.map((text) => headerIn(text, 'CSeq'))).toEqual([1, 2, 3, 4].map((cseq) => `${cseq} OPTIONS`));
     expect(endpoint.stack.gauges()).toMatchObject({ connections: 1, transactions: 0 });
   });
 
@@ -319,7 +319,7 @@ describe('TCP', () => {
     const endpoint = await startEndpoint({ transport: 'tcp', stack: { limits: { messageBytes: 4096 } } });
     const peer = await tcpPeer(endpoint.port);
     peer.send(requestOf(endpoint, peer.port, 1).replace('Content-Length: 0', 'Content-Length: 5000000'));
-    await peer.hears('SIP/2.0 413');
+    await peer.waitForMessage('SIP/2.0 413');
     await until('it is closed', peer.isClosed);
     const endless = await tcpPeer(endpoint.port);
     endless.send(`OPTIONS ${uriOf(endpoint)} SIP/2.0\r\nSubject: ${'x'.repeat(10_000)}`);
@@ -342,7 +342,7 @@ describe('TCP', () => {
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
     busy.send(rest);
-    await busy.hears('SIP/2.0 200', cseq - 1);
+    await busy.waitForMessage('SIP/2.0 200', cseq - 1);
     expect(busy.isClosed()).toBe(false);
     expect(endpoint.counts.get('half-open')).toBe(1);
   });
@@ -355,7 +355,7 @@ describe('TCP', () => {
     expect(endpoint.stack.gauges().calls).toBe(0);
     const again = await startEndpoint({ transport: 'tcp' });
     endpoint.invite(uriOf(again, 'tcp'));
-    await endpoint.told('answered 200');
+    await endpoint.waitForEvent('answered 200');
   });
 });
 
@@ -365,12 +365,12 @@ describe('close', () => {
     const endpoint = await startEndpoint({ transport: 'tls', stack: { tls }, onInvite: (call) => call.ring() });
     const caller = await startEndpoint({ transport: 'tls', stack: { tls } });
     caller.invite(uriOf(endpoint, 'tls'));
-    await caller.told('ringing 180');
+    await caller.waitForEvent('ringing 180');
     const silent = connect(endpoint.port, HOST);
     const gone = new Promise<void>((resolve) => silent.once('close', () => resolve()));
     silent.on('error', () => {});
     await new Promise<void>((resolve) => silent.once('connect', resolve));
-    const told: RegistrationEvent[] = [];
+    const told: SipRegistrationEvent[] = [];
     const silence = await udpPeer(endpoint.port);
     const registrar = `sip:${HOST}:${silence.port};transport=tls`;
     endpoint.agent.register({ registrar, expiresS: 60, onState: (event) => void told.push(event) });

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { freePort } from '../../node/endpoints/sipp/ports.ts';
 import { needs } from '../support/parts.ts';
-import { counterOf, startLab, trendOf, type WorkerLab } from '../support/worker-lab.ts';
+import { counterOf, startWorkerHarness, trendOf, type WorkerHarness } from '../support/worker-lab.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 afterEach(async () => {
@@ -42,7 +42,11 @@ interface Run {
   readonly folder?: string;
 }
 
-async function start(port: number, behavior: object, { endpoints = 1, shape, gracefulStop = '2s', folder }: Run = {}): Promise<WorkerLab> {
+async function start(
+  port: number,
+  behavior: object,
+  { endpoints = 1, shape, gracefulStop = '2s', folder }: Run = {},
+): Promise<WorkerHarness> {
   const calls = {
     type: 'sipp',
     load: { endpoints, shape: shape ?? [{ step: endpoints, for: '2500ms' }] },
@@ -50,26 +54,30 @@ async function start(port: number, behavior: object, { endpoints = 1, shape, gra
     behavior: { server: `127.0.0.1:${port}`, localIp: '127.0.0.1', calls: { length: '200ms' }, ...behavior },
   };
   const scenario = JSON.stringify({ name: 'sipp', groups: { calls } });
-  const lab = await startLab({ scenario, targets: [`127.0.0.1:${port}`], ...(folder === undefined ? {} : { scenarioFolder: folder }) });
+  const lab = await startWorkerHarness({
+    scenario,
+    targets: [`127.0.0.1:${port}`],
+    ...(folder === undefined ? {} : { scenarioFolder: folder }),
+  });
   cleanups.push(() => lab.close());
   return lab;
 }
 
-async function run(port: number, behavior: object, how?: Run): Promise<WorkerLab> {
+async function run(port: number, behavior: object, how?: Run): Promise<WorkerHarness> {
   const lab = await start(port, behavior, how);
   await lab.runAll();
   return lab;
 }
 
-const causesOf = (lab: WorkerLab): string[] => [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
-const examplesOf = (lab: WorkerLab): string =>
+const causesOf = (lab: WorkerHarness): string[] => [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
+const examplesOf = (lab: WorkerHarness): string =>
   lab
     .errors()
     .map(({ example }) => example)
     .join('\n');
-const foldersOf = (lab: WorkerLab): string[] => readdirSync(lab.workFolder).filter((name) => name.startsWith('sipp-'));
-const sumOf = (lab: WorkerLab, ...names: string[]): number => names.reduce((sum, name) => sum + counterOf(lab.metric(name)), 0);
-const levelOf = (lab: WorkerLab): { last: number; max: number } => {
+const foldersOf = (lab: WorkerHarness): string[] => readdirSync(lab.workFolder).filter((name) => name.startsWith('sipp-'));
+const sumOf = (lab: WorkerHarness, ...names: string[]): number => names.reduce((sum, name) => sum + counterOf(lab.metric(name)), 0);
+const levelOf = (lab: WorkerHarness): { last: number; max: number } => {
   const levels = lab.sent
     .flatMap((message) => (message.type === 'delta' ? message.series : []))
     .flatMap(({ metric, data }) => (metric === 'sipp_calls_active' && data.kind === 'gauge' ? [data] : []));
@@ -258,7 +266,7 @@ describe.skipIf(need.isMissing)(need.title('nothing is left behind'), () => {
     const lab = await start(port, {}, { endpoints: 2, shape: [{ step: 2, for: '30s' }] });
     lab.grant(900);
     lab.load(lab.shards[0] as NonNullable<(typeof lab.shards)[0]>);
-    expect(await lab.said('stopped')).toMatchObject({ finished: false });
+    expect(await lab.waitForMessage('stopped')).toMatchObject({ finished: false });
     await expect.poll(() => processesTo(port), { timeout: 5000 }).toEqual([]);
   });
 });

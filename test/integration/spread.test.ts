@@ -13,8 +13,8 @@ import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { type BundleServer, serveBundle } from '../../bootstrap/bundle-server.ts';
-import type { TrackerAnswer } from '../../bootstrap/bundle-tracker.ts';
-import { letOthersGoFirst } from '../support/courtesy.ts';
+import type { TrackerResponse } from '../../bootstrap/bundle-tracker.ts';
+import { lowerTestPriority } from '../support/courtesy.ts';
 import { needs } from '../support/parts.ts';
 import { until } from '../support/until.ts';
 
@@ -139,10 +139,10 @@ async function allHaveIt(machines: readonly Machine[]): Promise<string> {
   return ended.map(({ said }) => said).join('');
 }
 
-const report = async (port: number, changes: Record<string, unknown>): Promise<TrackerAnswer> => {
+const report = async (port: number, changes: Record<string, unknown>): Promise<TrackerResponse> => {
   const nothing = '00'.repeat(Math.ceil(BLOCKS / 8));
   const body = JSON.stringify({ id: 'e'.repeat(32), port: null, host: null, have: nothing, taking: [], avoid: [], ...changes });
-  return (await fetch(`http://127.0.0.1:${port}/${TOKEN}/peers`, { method: 'POST', body })).json() as Promise<TrackerAnswer>;
+  return (await fetch(`http://127.0.0.1:${port}/${TOKEN}/peers`, { method: 'POST', body })).json() as Promise<TrackerResponse>;
 };
 /** The bitmap of all blocks, as an instance reports it. */
 const ALL = Buffer.from([0xff, (1 << (BLOCKS - 8)) - 1]).toString('hex');
@@ -162,7 +162,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-letOthersGoFirst();
+lowerTestPriority();
 describe.skipIf(python.isMissing)(python.title('peer-to-peer bundle distribution'), { timeout: 60_000 }, () => {
   it('reaches six instances while the seed sends far fewer than six copies', async () => {
     await startSeed(6);

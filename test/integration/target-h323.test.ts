@@ -2,15 +2,15 @@
 // callers. h323-oracle.test.ts validates the wire format.
 
 import { expect, onTestFinished, test } from 'vitest';
-import type { Channel } from '../../node/h323/control/types.ts';
+import type { LogicalChannel } from '../../node/h323/control/types.ts';
 import type { TargetOptions } from '../../tools/target/options.ts';
 import { startTarget } from '../../tools/target/target.ts';
 import { dial, HOST, mediaAt, openTerminal, TUNNELLED } from '../support/target-h323-client.ts';
-import { callIn, type MediaSocket, mediaSocket, udpClient } from '../support/target-sip-client.ts';
-import { keyPackets, rtp } from '../support/target-sip-messages.ts';
+import { establishSipCall, type MediaSocket, mediaSocket, udpClient } from '../support/target-sip-client.ts';
+import { dtmfPackets, rtp } from '../support/target-sip-messages.ts';
 import { until } from '../support/until.ts';
 
-async function openEar(): Promise<MediaSocket> {
+async function openMediaSocket(): Promise<MediaSocket> {
   const ear = await mediaSocket();
   onTestFinished(() => void ear.socket.close());
   return ear;
@@ -27,17 +27,18 @@ async function start(options: Partial<TargetOptions> = {}) {
     'id' | 'sipUri' | 'h323Uri',
     string
   >;
-  const sharedEar = await openEar();
-  const ring = (to = meeting.id, ear = sharedEar, video?: string) =>
+  const sharedSocket = await openMediaSocket();
+  const ring = (to = meeting.id, ear = sharedSocket, video?: string) =>
     dial(terminal, to, { host: HOST, port: target.h323Port! }, mediaAt(ear.port, 'PCMU', video));
 
   /** Joins the meeting, and resolves once the bridge also considers the channels open. */
-  async function enter(ear = sharedEar, video?: string) {
+  async function enter(ear = sharedSocket, video?: string) {
     const watched = ring(meeting.id, ear, video);
     const [audio] = await Promise.all([watched.channel('audio', 'send'), watched.channel('audio', 'receive')]);
     watched.call.roundTrip();
     await watched.response('round-trip');
-    const send = ({ rtp: to, payloadType }: Channel, bytes = rtp({ sequence: 1, payloadType })) => ear.socket.send(bytes, to.port, HOST);
+    const send = ({ rtp: to, payloadType }: LogicalChannel, bytes = rtp({ sequence: 1, payloadType })) =>
+      ear.socket.send(bytes, to.port, HOST);
     return { ...watched, ear, audio, send };
   }
   return { target, api, meeting, ring, enter };
@@ -46,9 +47,9 @@ async function start(options: Partial<TargetOptions> = {}) {
 test("H.323 and SIP callers join one meeting and receive each other's media", async () => {
   const { target, meeting, enter } = await start({ sipMedia: 'forward' });
   expect(meeting.h323Uri).toBe(`h323:${meeting.id}@${HOST}:${target.h323Port}`);
-  const [room, phone, ear] = await Promise.all([enter(), udpClient(target.sipPort!), openEar()]);
+  const [room, phone, ear] = await Promise.all([enter(), udpClient(target.sipPort!), openMediaSocket()]);
   onTestFinished(() => phone.close());
-  const { mediaPort, toTag } = await callIn(phone, meeting.sipUri, 'c1', ear.port);
+  const { mediaPort, toTag } = await establishSipCall(phone, meeting.sipUri, 'c1', ear.port);
   room.send(room.audio);
   ear.socket.send(rtp({ sequence: 2 }), mediaPort, HOST);
   await until('both have received media', () => ear.received.length + room.ear.received.length === 2);
@@ -67,7 +68,8 @@ test('accepts the PIN as user input or RTP events; ends calls on a wrong PIN, pa
   await wrong.event('ended');
   byInput.call.sendInput('4711#');
   await until('one caller has joined', () => target.stats().participants.active === 1);
-  for (const packet of [...'4711#'].flatMap((key, index) => keyPackets(key, 3 * index, 800 * index))) byEvents.send(byEvents.audio, packet);
+  for (const packet of [...'4711#'].flatMap((key, index) => dtmfPackets(key, 3 * index, 800 * index)))
+    byEvents.send(byEvents.audio, packet);
   await until('two callers have joined', () => target.stats().participants.active === 2);
   await api('DELETE', `meetings/${meeting.id}/participants/p1`);
   await byInput.event('ended');
@@ -104,10 +106,10 @@ test('rejections and faults', async () => {
 
 test('forwards content to the others, including late joiners, and a new presenter replaces the previous one', async () => {
   const { target, enter } = await start();
-  const [first, second] = await Promise.all([enter(await openEar(), 'H264'), enter(await openEar(), 'H264'), enter()]);
+  const [first, second] = await Promise.all([enter(await openMediaSocket(), 'H264'), enter(await openMediaSocket(), 'H264'), enter()]);
   first.call.setContent(true);
   const slides = await first.channel('content', 'send');
-  const late = await enter(await openEar(), 'H264');
+  const late = await enter(await openMediaSocket(), 'H264');
   await until('the others receive content', () => {
     first.send(slides);
     return second.ear.received.length > 0 && late.ear.received.length > 0;

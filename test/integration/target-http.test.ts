@@ -7,7 +7,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { systemClock } from '../../tools/target/clock.ts';
 import { faultAt } from '../../tools/target/gate.ts';
 import { checkOptions, type TargetOptions } from '../../tools/target/options.ts';
-import { createService } from '../../tools/target/service.ts';
+import { createTargetService } from '../../tools/target/service.ts';
 import { serveStore } from '../../tools/target/store.ts';
 import { buildHttp, startTarget, type Target } from '../../tools/target/target.ts';
 import { GARBAGE } from '../../tools/target/traffic.ts';
@@ -174,9 +174,9 @@ describe('faults', () => {
       else if (answer.json === undefined) expect(answer.text).toBe(GARBAGE);
       seen.push(answer.status === 503 ? 'error' : answer.status === 0 ? 'reset' : answer.json === undefined ? 'garbage' : 'serve');
     }
-    const foretold = seen.map((_, index) => faultAt(5, index, checked.value) ?? 'serve');
-    expect(seen).toEqual(foretold);
-    const count = (fate: string) => foretold.filter((each) => each === fate).length;
+    const expected = seen.map((_, index) => faultAt(5, index, checked.value) ?? 'serve');
+    expect(seen).toEqual(expected);
+    const count = (fate: string) => expected.filter((each) => each === fate).length;
     for (const fate of ['error', 'garbage', 'reset', 'serve']) expect(count(fate), fate).toBeGreaterThan(0);
     expect(target.stats().injected).toMatchObject({ error: count('error'), garbage: count('garbage'), reset: count('reset'), hang: 0 });
     expect(target.stats().requests.byRoute).toEqual({
@@ -203,7 +203,7 @@ describe('faults', () => {
   test('rejects settings changes from remote hosts', async () => {
     const checked = checkOptions({});
     if (!checked.ok) throw new Error('expected valid options');
-    const http = buildHttp(createService(checked.value, systemClock));
+    const http = buildHttp(createTargetService(checked.value, systemClock));
     cleanups.push(() => http.close());
     const patch = (remoteAddress: string) =>
       http.inject({ method: 'PATCH', url: '/api/settings', payload: { errorRate: 1 }, remoteAddress });
@@ -215,13 +215,13 @@ describe('faults', () => {
   test('returns 429 with Retry-After beyond the capacity and queue, and counts each rejection', async () => {
     const { target, call } = await start({ capacityRps: 1, queueMsMax: 0 });
     const answers = await Promise.all(Array.from({ length: 6 }, () => call('GET', '/api/meetings')));
-    const turnedAway = answers.filter((answer) => answer.status === 429);
-    expect(turnedAway.length).toBeGreaterThanOrEqual(4);
-    for (const answer of turnedAway) {
+    const rejected = answers.filter((answer) => answer.status === 429);
+    expect(rejected.length).toBeGreaterThanOrEqual(4);
+    for (const answer of rejected) {
       expect(answer.json.error).toBe('over_capacity');
       expect(Number(answer.headers['retry-after'])).toBeGreaterThanOrEqual(1);
     }
-    expect(target.stats().injected.overCapacity).toBe(turnedAway.length);
+    expect(target.stats().injected.overCapacity).toBe(rejected.length);
     await call('PATCH', '/api/settings', { capacityRps: null });
     expect((await call('GET', '/api/meetings')).status).toBe(200);
   });

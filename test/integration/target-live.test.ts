@@ -6,12 +6,12 @@ import { once } from 'node:events';
 import { promisify } from 'node:util';
 import { afterEach, describe, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
-import { cutOf, PACKET_BYTES, RENDITIONS } from '../../tools/target/hls/renditions.ts';
+import { RENDITIONS, segmentationOf, TS_PACKET_BYTES } from '../../tools/target/hls/renditions.ts';
 import { transportSegment } from '../../tools/target/hls/transport.ts';
 import type { TargetOptions } from '../../tools/target/options.ts';
 import { startTarget, type Target } from '../../tools/target/target.ts';
 import { needs } from '../support/parts.ts';
-import { createLabClock } from '../support/target-sip-lab.ts';
+import { createTargetTestClock } from '../support/target-sip-lab.ts';
 
 const ffmpeg = needs('ffmpeg', 'ffprobe');
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
@@ -22,7 +22,7 @@ afterEach(async () => {
 
 /** Starts the target at 2026-01-02T00:00:01Z, halfway through segment 43200. */
 async function start(options: Partial<TargetOptions> = {}) {
-  const clock = { ...createLabClock(), epochMs: Date.UTC(2026, 0, 2) };
+  const clock = { ...createTargetTestClock(), epochMs: Date.UTC(2026, 0, 2) };
   const target = await startTarget(
     { sip: 'off', serviceTimeMs: 0, serviceTimeJitterMs: 0, hlsWindow: 3, hlsPartMs: 800, ...options },
     clock,
@@ -112,11 +112,11 @@ describe('segments', () => {
   });
 
   test('have continuous packet counters across segment boundaries', () => {
-    const cut = cutOf(2_000, 400);
+    const cut = segmentationOf(2_000, 400);
     for (const rendition of RENDITIONS) {
       const counters = new Map<number, number>();
       const stream = Buffer.concat([15_400_000, 15_400_001, 15_400_002].map((number) => transportSegment(rendition, cut, number)));
-      for (let at = 0; at < stream.length; at += PACKET_BYTES) {
+      for (let at = 0; at < stream.length; at += TS_PACKET_BYTES) {
         const pid = stream.readUInt16BE(at + 1) & 0x1fff;
         const hasPayload = (stream[at + 3]! & 0x10) !== 0;
         const counter = stream[at + 3]! & 15;
@@ -124,7 +124,7 @@ describe('segments', () => {
         if (pid !== 0x1fff && before !== undefined) expect(counter).toBe((before + (hasPayload ? 1 : 0)) & 15);
         counters.set(pid, counter);
       }
-      expect(counters.size).toBe(rendition.picture === null ? 4 : 5);
+      expect(counters.size).toBe(rendition.video === null ? 4 : 5);
     }
   });
 

@@ -16,7 +16,7 @@ interface Message {
 /** A client that records every message it receives. */
 interface Listener {
   socket: WebSocket;
-  heard: Message[];
+  received: Message[];
   /** Resolves with the close code. */
   closed: Promise<number>;
   send(message: unknown): void;
@@ -59,17 +59,17 @@ async function start(options: Partial<TargetOptions> = {}) {
 /** Connects without waiting. `next('welcome')` resolves once the server has admitted the client. */
 function listen(url: string, options: ClientOptions = {}): Listener {
   const socket = new WebSocket(url, options);
-  const heard: Message[] = [];
+  const received: Message[] = [];
   socket.on('error', () => {});
-  socket.on('message', (raw) => heard.push(JSON.parse(String(raw))));
+  socket.on('message', (raw) => received.push(JSON.parse(String(raw))));
   cleanups.push(() => socket.terminate());
   return {
     socket,
-    heard,
+    received,
     closed: new Promise((resolve) => socket.once('close', resolve)),
     send: (message) => socket.send(typeof message === 'string' || Buffer.isBuffer(message) ? message : JSON.stringify(message)),
     async next(type, seen = 0) {
-      const find = () => heard.filter((message) => message.type === type)[seen];
+      const find = () => received.filter((message) => message.type === type)[seen];
       await eventually(find).toBeDefined();
       return find()!;
     },
@@ -157,8 +157,8 @@ describe('in the room', () => {
     const { listeners, seats, target } = await fullRoom(2);
     const [first, second] = listeners as [Listener, Listener];
     const secondId = seats[1]!.participantId;
-    expect(first.heard[0]).toEqual({ type: 'welcome', participantId: seats[0]!.participantId, participants: 1 });
-    expect(second.heard[0]).toEqual({ type: 'welcome', participantId: secondId, participants: 2 });
+    expect(first.received[0]).toEqual({ type: 'welcome', participantId: seats[0]!.participantId, participants: 1 });
+    expect(second.received[0]).toEqual({ type: 'welcome', participantId: secondId, participants: 2 });
     expect(await first.next('joined')).toEqual({ type: 'joined', participantId: secondId, participants: 2 });
     second.send({ type: 'mute' });
     expect(await first.next('muted')).toEqual({ type: 'muted', participantId: secondId, participants: 2 });
@@ -166,7 +166,7 @@ describe('in the room', () => {
     expect(await second.next('unmuted')).toMatchObject({ participantId: secondId });
     second.socket.close();
     expect(await first.next('left')).toEqual({ type: 'left', participantId: secondId, participants: 1 });
-    expect(second.heard.map((message) => message.type)).toEqual(['welcome', 'muted', 'unmuted']);
+    expect(second.received.map((message) => message.type)).toEqual(['welcome', 'muted', 'unmuted']);
     await eventually(() => target.stats().sockets).toMatchObject({ active: 1, peak: 2, total: 2 });
   });
 
@@ -178,7 +178,7 @@ describe('in the room', () => {
     }
     for (const listener of listeners) await listener.next('message', 99);
     for (const listener of listeners) {
-      const messages = listener.heard.filter((message) => message.type === 'message');
+      const messages = listener.received.filter((message) => message.type === 'message');
       expect(messages).toHaveLength(100);
       for (const { participantId } of seats) {
         const ofOne = messages.filter((message) => message.from === participantId);
@@ -199,10 +199,10 @@ describe('in the room', () => {
     listeners[0]!.send({ type: 'ping', id: 'p' });
     expect(await listeners[0]!.next('pong')).toEqual({ type: 'pong', id: 'p' });
     await listeners[1]!.next('message');
-    expect(listeners[1]!.heard.some((message) => message.type === 'pong')).toBe(false);
+    expect(listeners[1]!.received.some((message) => message.type === 'pong')).toBe(false);
     outsider.send({ type: 'ping', id: 1 });
     await outsider.next('pong');
-    expect(outsider.heard.map((message) => message.type)).toEqual(['welcome', 'pong']);
+    expect(outsider.received.map((message) => message.type)).toEqual(['welcome', 'pong']);
   });
 
   test('a second connection of one participant replaces the first, without presence', async () => {
@@ -211,7 +211,7 @@ describe('in the room', () => {
     expect(await listeners[1]!.closed).toBe(4001);
     again.send({ type: 'message', id: 1, body: null });
     await listeners[0]!.next('message');
-    expect(listeners[0]!.heard.map((message) => message.type)).toEqual(['welcome', 'joined', 'message']);
+    expect(listeners[0]!.received.map((message) => message.type)).toEqual(['welcome', 'joined', 'message']);
     expect(target.stats().sockets).toMatchObject({ active: 2, replaced: 1, total: 3 });
   });
 
@@ -239,7 +239,7 @@ describe('bounds', () => {
     await bad.next('pong');
     for (let index = 0; index < 7; index += 1) bad.send({ type: 'dance' });
     expect(await bad.closed).toBe(1008);
-    expect(bad.heard.filter((message) => message.type === 'error')).toHaveLength(10);
+    expect(bad.received.filter((message) => message.type === 'error')).toHaveLength(10);
     await good.next('left');
     expect(target.stats().messages).toMatchObject({ refused: 10, in: 0, out: 0 });
     expect(target.stats().sockets.closedForErrors).toBe(1);
@@ -266,7 +266,7 @@ describe('bounds', () => {
     }
     expect(target.stats().sockets.slowDropped).toBe(1);
     await reader.next('message', sent - 1);
-    expect(reader.heard.filter((message) => message.type === 'message')).toHaveLength(sent);
+    expect(reader.received.filter((message) => message.type === 'message')).toHaveLength(sent);
     await reader.next('left');
     expect(target.stats().sockets.active).toBe(2);
   });
@@ -284,7 +284,7 @@ describe('bounds', () => {
     const { listeners, target } = await fullRoom(4, { presenceMembersMax: 2 });
     listeners[3]!.send({ type: 'message', id: 1, body: null });
     for (const listener of listeners) await listener.next('message');
-    expect(listeners[0]!.heard.map((message) => message.type)).toEqual(['welcome', 'joined', 'message']);
+    expect(listeners[0]!.received.map((message) => message.type)).toEqual(['welcome', 'joined', 'message']);
     expect(target.stats().messages).toMatchObject({ presenceOut: 1, presenceSuppressed: 2, out: 4 });
   });
 });
@@ -295,7 +295,7 @@ describe('endings', () => {
     await call('DELETE', `/api/meetings/${meeting.id}`);
     for (const listener of listeners) {
       expect(await listener.closed).toBe(1000);
-      expect(listener.heard.at(-1)).toEqual({ type: 'ended' });
+      expect(listener.received.at(-1)).toEqual({ type: 'ended' });
     }
     expect(await statusOfUpgrade(seats[0]!.roomUrl)).toBe(404);
     const { meetings, participants, sockets } = target.stats();

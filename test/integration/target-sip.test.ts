@@ -8,7 +8,7 @@ import fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { TargetOptions } from '../../tools/target/options.ts';
 import { startTarget, type Target } from '../../tools/target/target.ts';
-import { callIn, mediaSocket, type SipClient, tcpClient, udpClient } from '../support/target-sip-client.ts';
+import { establishSipCall, mediaSocket, type SipClient, tcpClient, udpClient } from '../support/target-sip-client.ts';
 import { header, requestText, rtp, sdpText, tagOf, withSdp } from '../support/target-sip-messages.ts';
 import { until } from '../support/until.ts';
 
@@ -59,7 +59,7 @@ describe.each(['UDP', 'TCP'] as const)('over %s', (transport) => {
     expect(uri).toBe(`sip:${meetingId}@127.0.0.1:${target.sipPort}`);
     const caller = await client(transport, started);
     const ear = await media();
-    const { toTag, mediaPort } = await callIn(caller, uri, 'c1', ear.port);
+    const { toTag, mediaPort } = await establishSipCall(caller, uri, 'c1', ear.port);
     expect(await (await api('GET', `/api/meetings/${meetingId}`)).json()).toMatchObject({ participants: 1 });
     for (let sequence = 0; sequence < 20; sequence += 1) ear.socket.send(rtp({ sequence }), mediaPort, '127.0.0.1');
     await until('all packets are echoed', () => ear.received.length === 20);
@@ -78,17 +78,17 @@ describe.each(['UDP', 'TCP'] as const)('over %s', (transport) => {
     const started = await start();
     const { target, uri, meetingId, api } = started;
     const caller = await client(transport, started);
-    await callIn(caller, uri, 'c1', 40_000);
+    await establishSipCall(caller, uri, 'c1', 40_000);
     expect((await api('DELETE', `/api/meetings/${meetingId}/participants/p1`)).status).toBe(204);
     const bye = await caller.next('the BYE', ({ method }) => method === 'BYE');
     expect(header(bye, 'reason')).toContain('removed');
     caller.send(answerOk(bye.text));
-    await callIn(caller, uri, 'c2', 40_000);
+    await establishSipCall(caller, uri, 'c2', 40_000);
     expect((await api('DELETE', `/api/meetings/${meetingId}`)).status).toBe(204);
     const second = await caller.next('the BYE', (each) => each.method === 'BYE' && header(each, 'call-id') === 'c2');
     caller.send(answerOk(second.text));
     const other = (await (await api('POST', '/api/meetings', { title: 'y' })).json()) as { sipUri: string };
-    await callIn(caller, other.sipUri, 'c3', 40_000);
+    await establishSipCall(caller, other.sipUri, 'c3', 40_000);
     const stopped = target.stop();
     const third = await caller.next('the BYE', (each) => each.method === 'BYE' && header(each, 'call-id') === 'c3');
     expect(header(third, 'reason')).toContain('stopping');
@@ -140,7 +140,7 @@ describe('TCP', () => {
     await until('the connection is closed', () => lengthless.isClosed());
     await until('all streams are counted', () => Object.values(target.stats().sip.malformed).reduce((sum, count) => sum + count, 0) === 3);
     const good = await client('TCP', started);
-    await callIn(good, uri, 'c1', 40_000);
+    await establishSipCall(good, uri, 'c1', 40_000);
     expect(target.stats().sip.malformed).toMatchObject({ 'cut-off': 1, 'content-length': 1 });
   });
 });
@@ -171,14 +171,14 @@ describe('hostile', () => {
     attacker.send('\r\n\r\n');
     const caller = await client('UDP', started);
     const ear = await media();
-    const { mediaPort } = await callIn(caller, uri, 'good', ear.port);
+    const { mediaPort } = await establishSipCall(caller, uri, 'good', ear.port);
     const stranger = await media();
     for (const bytes of [Buffer.alloc(1), rtp({ sequence: 1 }), Buffer.alloc(1_500, 0x55)]) {
       stranger.socket.send(bytes, mediaPort, '127.0.0.1');
       ear.socket.send(bytes.subarray(0, 11), mediaPort, '127.0.0.1');
     }
     await until('the media is counted', () => Object.values(target.stats().sip.rtp.rejected).reduce((sum, count) => sum + count, 0) === 6);
-    expect(target.stats().sip.rtp.rejected).toMatchObject({ stranger: 3 });
+    expect(target.stats().sip.rtp.rejected).toMatchObject({ describeUnknownSender: 3 });
     expect(target.stats().sip.malformed.garbage).toBeGreaterThan(0);
     expect(Object.keys(target.stats().sip.malformed).length).toBeLessThan(30);
     caller.request('OPTIONS', { uri, callId: 'alive' });
@@ -222,7 +222,7 @@ describe('ports', () => {
     const { target, uri } = started;
     const caller = await client('UDP', started);
     await client('TCP', started);
-    const { mediaPort } = await callIn(caller, uri, 'c1', 40_000);
+    const { mediaPort } = await establishSipCall(caller, uri, 'c1', 40_000);
     expect([await isUdpFree(target.sipPort!), await isTcpFree(target.sipPort!), await isUdpFree(mediaPort)]).toEqual([false, false, false]);
     await target.stop();
     expect([await isUdpFree(target.sipPort!), await isTcpFree(target.sipPort!)]).toEqual([true, true]);

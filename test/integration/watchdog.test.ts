@@ -10,14 +10,22 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { healHost, healHostLeftovers } from '../../node/commands/parts/host-hands.ts';
 import { thisMachine } from '../../node/commands/parts/this-machine.ts';
-import type { Change } from '../../node/faults/fault.ts';
-import type { Hands } from '../../node/goblin/hands.ts';
+import type { HostChange } from '../../node/faults/fault.ts';
+import type { FaultExecutor } from '../../node/goblin/hands.ts';
 import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
-import { openHands } from '../../node/scout/hands.ts';
-import { bootId, Journal } from '../../node/scout/journal.ts';
+import { createScoutExecutor } from '../../node/scout/hands.ts';
+import { bootId, FaultJournal } from '../../node/scout/journal.ts';
 import { startWatchdog } from '../../node/scout/leash.ts';
-import { type FoundProcess, findProcesses, isRunning, isStopped, maybeSignal, processOf, textOf } from '../../node/scout/processes.ts';
-import { faultOf, LONG_MS, play, SURROUNDINGS, scoutFileOf } from '../support/fault-lab.ts';
+import {
+  type FoundProcess,
+  findProcesses,
+  isRunning,
+  isStopped,
+  processOf,
+  readTextOrEmpty,
+  trySignal,
+} from '../../node/scout/processes.ts';
+import { faultOf, inject, LONG_MS, PEER_CONTEXT, scoutFileOf } from '../support/fault-lab.ts';
 import { until } from '../support/until.ts';
 
 describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
@@ -26,22 +34,22 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
   const PAUSE = faultOf('pause', 'mixer');
   const ENDED = { pid: process.pid, startTicks: '1' };
   let folder: string;
-  let journal: Journal;
+  let journal: FaultJournal;
   let child: ChildProcess;
   let mixer: FoundProcess;
-  let hands: Hands;
+  let hands: FaultExecutor;
   const at = (name: string): string => join(folder, name);
   const sh = (script: string): string[] => ['sh', '-c', `cd "$0"; ${script}`, folder];
-  const faults = () => journal.pages().filter(({ kind }) => kind === 'fault');
-  const signalWatchdog = (signal: NodeJS.Signals) => maybeSignal(faults()[0]!.keeper!, signal);
-  const removal = (name: string): Change => ({
+  const faults = () => journal.records().filter(({ kind }) => kind === 'fault');
+  const signalWatchdog = (signal: NodeJS.Signals) => trySignal(faults()[0]!.owner!, signal);
+  const removal = (name: string): HostChange => ({
     what: name,
     make: [{ run: ['touch', at(name)] }],
     undo: [{ remove: at(name) }],
     isGone: { noFile: at(name) },
   });
 
-  function open(): Hands {
+  function open(): FaultExecutor {
     const commands = {
       copy: { run: sh('cat journal/quilt*.json > copy'), undo: ['true'] },
       slow: { run: sh('echo $$ > maker; exec sleep 200'), undo: sh('cat /proc/$(cat maker)/cmdline > seen; true') },
@@ -51,7 +59,7 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     };
     const processes = { mixer: { pidFile: at('pid'), start: sh('echo >> starts; echo $$ > pid; exec sleep 200') } };
     const file = scoutFileOf({ processes, allow: { faults: 'all', processes: 'all', commands, atOnce: 2 } });
-    return openHands({ file, journal, machine, loadTypes: loadFaultTypes });
+    return createScoutExecutor({ file, journal, machine, loadTypes: loadFaultTypes });
   }
 
   // Bundle the watchdog once. Starting it from source takes five times as long.
@@ -67,7 +75,7 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
   );
   beforeEach(async () => {
     folder = mkdtempSync(join(root, 'host-'));
-    journal = new Journal(at('journal'));
+    journal = new FaultJournal(at('journal'));
     child = spawn('sleep', ['200']);
     mixer = processOf(child.pid!);
     writeFileSync(at('pid'), String(mixer.pid));
@@ -76,13 +84,13 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
   });
   afterEach(async () => {
     await hands.close();
-    for (const each of [mixer, ...findProcesses({ pidFile: at('pid') })]) maybeSignal(each, 'SIGKILL');
+    for (const each of [mixer, ...findProcesses({ pidFile: at('pid') })]) trySignal(each, 'SIGKILL');
   });
   afterAll(() => rmSync(root, { recursive: true }));
 
   it('is journaled with its undo before it is applied, and ends after its duration', async () => {
-    expect(await play(hands, faultOf('command', 'copy', 10)).last).toEqual({ is: 'healed' });
-    expect(JSON.parse(textOf(at('copy')))).toMatchObject({ runId: 'first', changes: [{ undo: [{ run: ['true'] }] }] });
+    expect(await inject(hands, faultOf('command', 'copy', 10)).last).toEqual({ is: 'healed' });
+    expect(JSON.parse(readTextOrEmpty(at('copy')))).toMatchObject({ runId: 'first', changes: [{ undo: [{ run: ['true'] }] }] });
     await hands.close();
     expect(readdirSync(journal.folder)).toEqual([]);
   });
@@ -93,10 +101,10 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     ['the scout exits while its watchdog is stopped', () => signalWatchdog('SIGSTOP') && hands.close(), 'scout is shutting down'],
     ['an operator heals the host', () => healHost(journal.folder), 'SIGTERM'],
   ])('is healed when %s', async (_, happen, why) => {
-    const { first, last } = play(hands, PAUSE);
+    const { first, last } = inject(hands, PAUSE);
     expect(await first).toEqual({ is: 'applied', touched: [`mixer (process ${mixer.pid})`] });
     await until('the process is paused', () => isStopped(mixer));
-    const watchdog = faults()[0]!.keeper!;
+    const watchdog = faults()[0]!.owner!;
     expect(await healHostLeftovers(journal.folder)).toEqual({ ok: true, value: [] });
     await happen();
     expect(await last).toEqual({ is: 'healed', why: expect.stringContaining(why) });
@@ -109,42 +117,42 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     leash.send({ leaseUntilMs: monotonicNowMs() + LONG_MS });
     leash.send({ turn: { changes: [removal('made')], atMs: 0, forMs: LONG_MS, isLast: true } });
     const seen: boolean[] = [];
-    for await (const { is } of leash.words) if (is === 'made' && seen.push(existsSync(at('made')))) break;
+    for await (const { is } of leash.messages) if (is === 'made' && seen.push(existsSync(at('made')))) break;
     expect([...seen, existsSync(at('made'))]).toEqual([true, false]);
   });
 
   it('has a watchdog that exits when its time to live expires', async () => {
-    const { words } = await startWatchdog('quilt_1', journal.folder, 0, machine);
+    const { messages } = await startWatchdog('quilt_1', journal.folder, 0, machine);
     let last: unknown;
-    for await (const word of words) last = word;
+    for await (const word of messages) last = word;
     expect(last).toMatchObject({ ending: { why: expect.stringContaining('time to live') } });
   });
 
   it.each(['SIGTERM', 'SIGKILL'] as const)('is not undone while it is still being applied, when the watchdog gets %s', async (signal) => {
-    const { last } = play(hands, faultOf('command', 'slow'));
-    await until('the fault is being applied', () => textOf(at('maker')) !== '');
+    const { last } = inject(hands, faultOf('command', 'slow'));
+    await until('the fault is being applied', () => readTextOrEmpty(at('maker')) !== '');
     signalWatchdog(signal);
     expect((await last).is).toBe('refused');
-    expect([existsSync(at('seen')), textOf(at('seen'))]).toEqual([true, '']);
+    expect([existsSync(at('seen')), readTextOrEmpty(at('seen'))]).toEqual([true, '']);
   });
 
   it('is not undone if it has not started', async () => {
-    const { last } = play(hands, faultOf('restart', 'mixer'), monotonicNowMs() + LONG_MS);
+    const { last } = inject(hands, faultOf('restart', 'mixer'), monotonicNowMs() + LONG_MS);
     await until('the fault is journaled', () => faults().length > 0);
     signalWatchdog('SIGKILL');
     expect([(await last).is, isRunning(mixer)]).toEqual(['refused', true]);
   });
 
   it('is rolled back when it fails halfway, and is not started without a working undo', async () => {
-    expect(await play(hands, faultOf('command', 'half')).last).toEqual({ is: 'refused', why: 'sh exited with code 3: no luck' });
+    expect(await inject(hands, faultOf('command', 'half')).last).toEqual({ is: 'refused', why: 'sh exited with code 3: no luck' });
     expect(existsSync(at('half'))).toBe(false);
-    expect(await hands.refusal(faultOf('command', 'misspelt'), SURROUNDINGS)).toContain(`program ${at('none')} was not found`);
+    expect(await hands.preflight(faultOf('command', 'misspelt'), PEER_CONTEXT)).toContain(`program ${at('none')} was not found`);
   });
 
   it('reports working recovery commands when stuck, and stays in the journal until it is undone', async () => {
-    const stuck = await play(hands, faultOf('command', 'stubborn', 1)).last;
+    const stuck = await inject(hands, faultOf('command', 'stubborn', 1)).last;
     await hands.close();
-    expect(await open().refusal(PAUSE, { ...SURROUNDINGS, runId: 'second' })).toContain('quilt-swarm heal');
+    expect(await open().preflight(PAUSE, { ...PEER_CONTEXT, runId: 'second' })).toContain('quilt-swarm heal');
     writeFileSync(at('key'), '');
     execSync(stuck.is === 'stuck' ? stuck.commands.join('\n') : 'false');
     expect(existsSync(at('broken'))).toBe(false);
@@ -153,16 +161,16 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
   });
 
   it('has exclusive use of its resource, and its run has exclusive use of the host until the scout exits', async () => {
-    const second = () => open().refusal(PAUSE, { ...SURROUNDINGS, runId: 'second' });
-    const copy = play(hands, faultOf('command', 'copy'));
+    const second = () => open().preflight(PAUSE, { ...PEER_CONTEXT, runId: 'second' });
+    const copy = inject(hands, faultOf('command', 'copy'));
     await copy.first;
-    expect(await play(hands, faultOf('command', 'copy')).last).toEqual({
+    expect(await inject(hands, faultOf('command', 'copy')).last).toEqual({
       is: 'refused',
       why: expect.stringContaining('is already changing the command copy'),
     });
-    const pause = play(hands, PAUSE);
+    const pause = inject(hands, PAUSE);
     await pause.first;
-    expect(await play(hands, faultOf('command', 'half')).last).toEqual({
+    expect(await inject(hands, faultOf('command', 'half')).last).toEqual({
       is: 'refused',
       why: expect.stringContaining('allow.maxConcurrent'),
     });
@@ -174,22 +182,22 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
 
   it('may follow another fault on the same resource without a gap', async () => {
     const atMs = monotonicNowMs();
-    const plays = [atMs, atMs + 200].map((each) => play(hands, faultOf('pause', 'mixer', 200), each).last);
+    const plays = [atMs, atMs + 200].map((each) => inject(hands, faultOf('pause', 'mixer', 200), each).last);
     expect(await Promise.all(plays)).toEqual([{ is: 'healed' }, { is: 'healed' }]);
   });
 
   it('repeats in cycles, and finds the current processes for each', async () => {
-    expect(await play(hands, faultOf('crash-loop', { process: 'mixer', every: '1010ms', down: '10ms' }, 1500)).last).toEqual({
+    expect(await inject(hands, faultOf('crash-loop', { process: 'mixer', every: '1010ms', down: '10ms' }, 1500)).last).toEqual({
       is: 'healed',
     });
-    expect([textOf(at('starts')), findProcesses({ pidFile: at('pid') }).length]).toEqual(['\n\n', 1]);
+    expect([readTextOrEmpty(at('starts')), findProcesses({ pidFile: at('pid') }).length]).toEqual(['\n\n', 1]);
   });
 
   it('does not signal a process that only reuses the PID of the paused one', async () => {
     child.kill('SIGSTOP');
     await until('the process is paused', () => isStopped(mixer));
     const former = { ...mixer, startTicks: '1' };
-    const change: Change = {
+    const change: HostChange = {
       what: '',
       make: [],
       undo: [{ signal: 'SIGCONT', to: [former] }],
@@ -206,7 +214,7 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     for (const name of ['lasting', 'foreign']) writeFileSync(at(name), '');
     journal.write('quilt_1', ENDED, { runId: '', name: '', changes: [{ ...removal('lasting'), outlivesBoot: true }, removal('foreign')] });
     const { path } = faults()[0]!;
-    writeFileSync(path, textOf(path).replace(bootId(), 'an earlier boot'));
+    writeFileSync(path, readTextOrEmpty(path).replace(bootId(), 'an earlier boot'));
     await healHostLeftovers(journal.folder);
     expect([existsSync(at('lasting')), existsSync(at('foreign')), faults()]).toEqual([false, true, []]);
   });
@@ -217,6 +225,6 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     expect(await healHost(journal.folder)).toMatchObject({ value: [{ outcome: { is: 'stuck' } }] });
     chmodSync(journal.folder, 0o777);
     expect(await healHost(journal.folder)).toMatchObject({ problems: [{ code: 'QUILT_JOURNAL' }] });
-    expect(await play(hands, PAUSE).last).toEqual({ is: 'refused', why: expect.stringContaining('only this user') });
+    expect(await inject(hands, PAUSE).last).toEqual({ is: 'refused', why: expect.stringContaining('only this user') });
   });
 });

@@ -11,23 +11,32 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTes
 import { networkCause } from '../../node/base/network-cause.ts';
 import { type OpenSsl, openSsl } from '../../node/media/openssl.ts';
 import { parseCandidate } from '../../node/webrtc/link/candidate.ts';
-import { Dtls, fingerprintOf } from '../../node/webrtc/link/dtls.ts';
+import { DtlsTransport, fingerprintOf } from '../../node/webrtc/link/dtls.ts';
 import { MDNS_GROUP } from '../../node/webrtc/link/mdns.ts';
-import { LINKS_TO_PROVE, Sharing } from '../../node/webrtc/link/ports.ts';
+import { LINKS_TO_PROVE, SocketSharing } from '../../node/webrtc/link/ports.ts';
 import { ATTRIBUTE, CLASS, decodeStun, encodeStun, METHOD, usernameOf } from '../../node/webrtc/link/stun.ts';
-import { streamLine } from '../../node/webrtc/link/turn-line.ts';
+import { createStreamTurnTransport } from '../../node/webrtc/link/turn-line.ts';
 import type { LinkParameters } from '../../node/webrtc/link/types.ts';
-import type { Suite } from '../../node/wire/srtp-cipher.ts';
+import type { SrtpSuite } from '../../node/wire/srtp-cipher.ts';
 import { createAdmission } from '../../node/worker/targets.ts';
-import { connect, type End, exchange, LinkLab, openSslNeed, rtpOf, type Signalling, signal } from '../support/link-lab.ts';
+import {
+  connect,
+  exchange,
+  type LinkEnd,
+  LinkHarness,
+  type LinkSignalingOptions,
+  openSslNeed,
+  rtpOf,
+  signal,
+} from '../support/link-lab.ts';
 import { needs } from '../support/parts.ts';
 import { type Coturn, startCoturn, TURN_USER } from '../support/peers/coturn.ts';
 import { until } from '../support/until.ts';
 
-let here: LinkLab;
-let there: LinkLab;
+let here: LinkHarness;
+let there: LinkHarness;
 beforeEach(() => {
-  [here, there] = [new LinkLab(), new LinkLab()];
+  [here, there] = [new LinkHarness(), new LinkHarness()];
 });
 afterEach(() => {
   here.close();
@@ -45,7 +54,7 @@ async function listen(take: (bytes: Buffer, from: RemoteInfo) => void, host = '1
 }
 
 /** Routes all packets through a middlebox that forwards whatever `pass` returns. */
-async function throughBox(pass: (bytes: Buffer, isFromOfferer: boolean) => Buffer[]): Promise<Signalling> {
+async function throughMiddlebox(pass: (bytes: Buffer, isFromOfferer: boolean) => Buffer[]): Promise<LinkSignalingOptions> {
   let [offerer, answerer] = [0, 0];
   const box = await listen((bytes, { port }) => {
     if (port !== answerer) offerer = port;
@@ -59,12 +68,12 @@ async function throughBox(pass: (bytes: Buffer, isFromOfferer: boolean) => Buffe
   };
 }
 
-function withSuite(suite: Suite): LinkLab {
+function withSuite(suite: SrtpSuite): LinkHarness {
   const library = openSsl() as OpenSsl;
-  return new LinkLab({ library: { ...library, handshake: (isClient) => library.handshake(isClient, [suite]) } });
+  return new LinkHarness({ library: { ...library, handshake: (isClient) => library.handshake(isClient, [suite]) } });
 }
 
-async function restart(ends: readonly [End, End]): Promise<void> {
+async function restart(ends: readonly [LinkEnd, LinkEnd]): Promise<void> {
   const [one, other] = ends;
   const count = one.reached.length;
   one.link.restart();
@@ -78,7 +87,7 @@ async function restart(ends: readonly [End, End]): Promise<void> {
 const WRONG = { fingerprints: [{ algorithm: 'SHA-256', value: new Array(32).fill('ab').join(':') }] };
 
 describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
-  it.each<[string, Signalling]>([
+  it.each<[string, LinkSignalingOptions]>([
     ['with default settings', {}],
     ['with reversed DTLS roles', { offer: { setup: 'active' } }],
     ['with an ICE role conflict', { offer: { isLite: true } }],
@@ -115,7 +124,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     const client = library.handshake(true, ['AEAD_AES_128_GCM']);
     onTestFinished(() => client.free());
     const sent: Uint8Array[] = [];
-    const server = new Dtls({
+    const server = new DtlsTransport({
       clock: here.clock,
       library,
       isClient: false,
@@ -124,11 +133,11 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
       carrier: { send: (datagram) => sent.push(datagram), ended: (cause) => expect.fail(cause) },
       onKeys: () => {},
     });
-    server.take(client.step(null).records);
+    server.receive(client.step(null).records);
     const { records } = client.step(Buffer.concat(sent.splice(0)));
     // OpenSSL's timer uses the system clock.
     await sleep(300);
-    server.take(records);
+    server.receive(records);
     const changeCipherSpec = 20;
     expect(sent.map(([type]) => type)).toEqual([changeCipherSpec]);
     expect(client.step(Buffer.concat(sent)).outcome).toMatchObject({ suite: 'AEAD_AES_128_GCM' });
@@ -151,9 +160,9 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     await once(server, 'listening');
     const { port } = server.address() as AddressInfo;
     const heard: Uint8Array[] = [];
-    await new Promise((broken) => {
+    await new Promise((onError) => {
       const place = { url: '', host: '127.0.0.1', address: '127.0.0.1', port, isRelay: true, transport: 'tcp' } as const;
-      streamLine(place, here.clock, { broken, receive: (bytes, start, end) => heard.push(bytes.subarray(start, end)) });
+      createStreamTurnTransport(place, here.clock, { onError, receive: (bytes, start, end) => heard.push(bytes.subarray(start, end)) });
     });
     expect([heard.length, Buffer.concat(heard).equals(stream)]).toEqual([10_000, true]);
   });
@@ -185,7 +194,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     // The second pair that shares a socket finds the address in use, which turns sharing off.
     ['shared', LINKS_TO_PROVE + 3],
   ] as const)('share sockets as far as a server with %s ports allows', async (ports, sockets) => {
-    const all: [End, End][] = [];
+    const all: [LinkEnd, LinkEnd][] = [];
     while (all.length < LINKS_TO_PROVE + 4) all.push(await connect(here, there, { offerer: { ports: 'shared' }, answerer: { ports } }));
     expect(new Set(all.map(([{ candidates }]) => candidates[0])).size).toBe(sockets);
     all.splice(LINKS_TO_PROVE, 1)[0]?.[0].link.close();
@@ -193,7 +202,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
   });
 
   it('resume sharing after a server has reassigned a port that a link still held', () => {
-    const sharing = new Sharing();
+    const sharing = new SocketSharing();
     const isSafeAfter = (port: number): boolean => {
       sharing.note(here.network.address('127.0.0.1', port), {});
       return sharing.isSafe;
@@ -221,7 +230,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
 
   it.each([0, 1, 2, 3])('recover from the loss of DTLS flight %i', async (lost) => {
     let count = 0;
-    await exchange(await connect(here, there, await throughBox((bytes) => (bytes[0]! >= 20 && count++ === lost ? [] : [bytes]))));
+    await exchange(await connect(here, there, await throughMiddlebox((bytes) => (bytes[0]! >= 20 && count++ === lost ? [] : [bytes]))));
   });
 
   it('count forged, replayed and malformed packets, and ignore a forged alert', async () => {
@@ -234,7 +243,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
       bytes.subarray(0, 14),
       Buffer.alloc(3_000, 0x80),
     ];
-    const [one, other] = await connect(here, there, await throughBox((bytes) => (bytes[0] === 0x80 ? spoil(bytes) : [bytes])));
+    const [one, other] = await connect(here, there, await throughMiddlebox((bytes) => (bytes[0] === 0x80 ? spoil(bytes) : [bytes])));
     one.send(rtpOf(1, 1));
     await until('all packets have arrived', () => other.rejected.length === 4);
     expect(other).toMatchObject({
@@ -248,7 +257,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
 
 describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('a link fails'), () => {
   const hasty = { timeoutMs: 100 };
-  it.each<[string, string, Signalling]>([
+  it.each<[string, string, LinkSignalingOptions]>([
     ['dtls-no-fingerprint', 'no SHA-1 or SHA-2 a=fingerprint', { answer: { fingerprints: [] } }],
     ['dtls-fingerprint', 'does not match', { answer: WRONG }],
     ['dtls-fingerprint', 'does not match', { answer: WRONG, offerer: { channels: [] } }],
@@ -287,7 +296,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('a link fails'), () => 
 
   it('on both sides when DTLS passes in one direction only', async () => {
     let hasAnswered = false;
-    const box = await throughBox((bytes, isFromOfferer) => {
+    const box = await throughMiddlebox((bytes, isFromOfferer) => {
       if (!isFromOfferer || bytes[0]! < 20) return [bytes];
       hasAnswered = true;
       return [];
@@ -310,7 +319,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('a link fails'), () => 
 
   it('when the server stops mid-session', async () => {
     let isStopped = false;
-    const ends = await connect(here, there, await throughBox((bytes) => (isStopped ? [] : [bytes])));
+    const ends = await connect(here, there, await throughMiddlebox((bytes) => (isStopped ? [] : [bytes])));
     await exchange(ends);
     isStopped = true;
     await here.skip(30_000);
@@ -325,7 +334,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('node-datachannel'), ()
     ['AES_CM_128_HMAC_SHA1_80', 'actpass'],
     ['AES_CM_128_HMAC_SHA1_80', 'active'],
   ] as const)('replaces OpenSSL, and negotiates %s with it when offered %s', async (suite, setup) => {
-    [here, there] = [withSuite(suite), new LinkLab({ library: 'none here', kind: 'dgram' })];
+    [here, there] = [withSuite(suite), new LinkHarness({ library: 'none here', kind: 'dgram' })];
     expect([here.links.fallback, there.links.fallback]).toEqual([null, expect.stringMatching(/^none here; .* as much CPU$/)]);
     const ends = await connect(here, there, { offer: { setup }, candidates: (line) => [line] });
     await exchange(ends);

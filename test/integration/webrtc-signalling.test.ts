@@ -9,14 +9,14 @@ import { text } from 'node:stream/consumers';
 import { DisconnectReason } from '@livekit/protocol';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type WebSocket, WebSocketServer } from 'ws';
-import { fragmentOf, valuesOf } from '../../node/endpoints/webrtc/http-fields.ts';
-import { PROFILES } from '../../node/webrtc/profiles.ts';
+import { sdpAttributeValues, sdpFragmentOf } from '../../node/endpoints/webrtc/http-fields.ts';
+import { PUBLISH_PROFILES } from '../../node/webrtc/profiles.ts';
 import { API, LivekitRoom } from '../support/livekit-room.ts';
 import { until } from '../support/until.ts';
-import { behaviorOfManual, startCrowd } from '../support/webrtc-crowd.ts';
+import { behaviorOfManual, startParticipants } from '../support/webrtc-crowd.ts';
 import { openServerPeers } from '../support/webrtc-server.ts';
 
-interface Asked {
+interface ReceivedRequest {
   /** Method and path. */
   readonly line: string;
   readonly headers: IncomingHttpHeaders;
@@ -24,8 +24,8 @@ interface Asked {
 }
 type Reply = [status: number, headers?: OutgoingHttpHeaders, body?: string | null];
 
-async function serve(reply: (asked: Asked) => Reply | Promise<Reply>, onSocket: (socket: WebSocket) => unknown = () => {}) {
-  const asked: Asked[] = [];
+async function serve(reply: (asked: ReceivedRequest) => Reply | Promise<Reply>, onSocket: (socket: WebSocket) => unknown = () => {}) {
+  const asked: ReceivedRequest[] = [];
   const server = createServer(async (request, response) => {
     const each = { line: `${request.method} ${request.url}`, headers: request.headers, body: await text(request) };
     asked.push(each);
@@ -46,7 +46,7 @@ function serverPeers() {
   return peers;
 }
 
-const SILENT = { sends: PROFILES.viewer };
+const SILENT = { sends: PUBLISH_PROFILES.viewer };
 const SESSION = { location: '/session' };
 
 describe('WHIP and WHEP', () => {
@@ -59,13 +59,13 @@ describe('WHIP and WHEP', () => {
         return [201, { location: 'session', etag: '"1"' }, await peer.answer(offer)];
       }
       if (headers['if-match'] !== '"*"') return [204];
-      const renewed = offer.replace(/(ice-ufrag|ice-pwd):.*/g, (_, name) => `${name}:${valuesOf(body, name)[0]}`);
-      return [200, { etag: '"2"' }, fragmentOf((await peer.answer(renewed)) ?? '')];
+      const renewed = offer.replace(/(ice-ufrag|ice-pwd):.*/g, (_, name) => `${name}:${sdpAttributeValues(body, name)[0]}`);
+      return [200, { etag: '"2"' }, sdpFragmentOf((await peer.answer(renewed)) ?? '')];
     });
     const front = await serve(({ line }) =>
       line === 'POST /whip' ? [307, { location: `${edge.url}/edge/a` }] : [200, {}, '{"token":"t"}'],
     );
-    const crowd = await startCrowd({
+    const crowd = await startParticipants({
       before: [{ url: `${front.url}/login`, captures: { token: '$.token' } }],
       whip: { url: `${front.url}/whip`, token: '${captured.token}' },
       publish: 'audio',
@@ -73,8 +73,8 @@ describe('WHIP and WHEP', () => {
       after: [{ url: `${front.url}/logout` }],
     });
     const trickled = (tag: string) => edge.asked.some(({ headers, body }) => headers['if-match'] === tag && body.includes('a=candidate:'));
-    await crowd.reaches('there is a second path', () => crowd.sum('paths') >= 2 && trickled('"1"') && trickled('"2"'));
-    await crowd.leavesWell();
+    await crowd.waitUntil('there is a second path', () => crowd.sum('paths') >= 2 && trickled('"1"') && trickled('"2"'));
+    await crowd.leaveCleanly();
     expect(offer).not.toContain('a=candidate');
     expect(front.lines()).toEqual(['POST /login', 'POST /whip', 'POST /logout']);
     expect(new Set(edge.lines())).toEqual(new Set(['POST /edge/a', 'PATCH /edge/session', 'DELETE /edge/session']));
@@ -84,18 +84,18 @@ describe('WHIP and WHEP', () => {
   it("answer a server's offer", async () => {
     const peer = serverPeers().open();
     const { url } = await serve(async ({ line, body }) => {
-      if (line === 'PATCH /session') peer.takeAnswer(body);
+      if (line === 'PATCH /session') peer.applyAnswer(body);
       return line === 'POST /' ? [406, SESSION, await peer.offer()] : [204];
     });
-    const crowd = await startCrowd({ whep: { url } });
-    await crowd.getsIn();
-    await crowd.leavesWell();
+    const crowd = await startParticipants({ whep: { url } });
+    await crowd.waitUntilJoined();
+    await crowd.leaveCleanly();
   });
 
   it('request relays, and use the one that is a target', async () => {
     const link = ['127.0.0.2', '127.0.0.1'].map((host) => `<turn:${host}:1?transport=tcp>; rel="ice-server"; username=u; credential=p`);
     const server = await serve(() => [204, { link }]);
-    const crowd = await startCrowd({ whep: { url: server.url }, ice: { relayOnly: true } });
+    const crowd = await startParticipants({ whep: { url: server.url }, ice: { relayOnly: true } });
     await crowd.ended();
     expect([server.lines(), crowd.causes(), crowd.broken]).toEqual([['OPTIONS /'], ['turn-connect-refused'], []]);
   });
@@ -107,7 +107,7 @@ describe('WHIP and WHEP', () => {
     ['redirect-limit', [307, { location: '/' }]],
     ['redirect-refused', [307, { location: 'http://127.0.0.2:1/' }]],
   ])('report %s', async (cause, reply) => {
-    const crowd = await startCrowd({ whep: { url: (await serve(() => reply)).url } });
+    const crowd = await startParticipants({ whep: { url: (await serve(() => reply)).url } });
     await crowd.ended();
     expect([crowd.causes(), crowd.broken, crowd.values('join_failed')]).toEqual([[cause], [], [1]]);
   });
@@ -121,7 +121,7 @@ describe('WHIP and WHEP', () => {
     const { url } = await serve(async ({ line, body }) =>
       line === 'POST /' ? [201, SESSION, await peer.answer(body)] : [line === 'PATCH /session' ? status : 200],
     );
-    const crowd = await startCrowd({ whep: { url }, subscribe: { only: 'audio' }, ice: { restartEvery: '100ms' } });
+    const crowd = await startParticipants({ whep: { url }, subscribe: { only: 'audio' }, ice: { restartEvery: '100ms' } });
     await until('the failure is reported', () => crowd.failures.length > 0);
     const packets = crowd.sum('packets_received');
     if (dropped === 0) await until('media continues', () => crowd.sum('packets_received') > packets + 10);
@@ -134,7 +134,7 @@ describe('WHIP and WHEP', () => {
     ['', 'garbage'],
   ])('delete a session whose description is %j', async (body, cause) => {
     const server = await serve(() => [201, SESSION, body]);
-    const crowd = await startCrowd({ whep: { url: server.url } });
+    const crowd = await startParticipants({ whep: { url: server.url } });
     await crowd.ended();
     expect([crowd.causes(), server.lines()]).toEqual([[cause], ['POST /', 'DELETE /session']]);
   });
@@ -144,8 +144,8 @@ describe('a participant', () => {
   it('that only watches has not joined without media, however soon it leaves', async () => {
     const peer = serverPeers().open(SILENT);
     const { url } = await serve(async ({ body }) => (body === '' ? [200] : [201, SESSION, await peer.answer(body)]));
-    const crowd = await startCrowd({ whep: { url } });
-    await crowd.records('join');
+    const crowd = await startParticipants({ whep: { url } });
+    await crowd.waitForSamples('join');
     await crowd.leave();
     expect([crowd.joined(), crowd.failures]).toEqual([0, [expect.stringMatching(/^not-joined: no media for/)]]);
   });
@@ -154,8 +154,8 @@ describe('a participant', () => {
     const hungUp = Promise.withResolvers<Reply>();
     const peer = serverPeers().open({ onFailed: () => hungUp.resolve([500]) });
     const { url } = await serve(async ({ body }) => (body === '' ? hungUp.promise : [201, SESSION, await peer.answer(body)]));
-    const crowd = await startCrowd({ whep: { url } });
-    await crowd.getsIn();
+    const crowd = await startParticipants({ whep: { url } });
+    await crowd.waitUntilJoined();
     await crowd.leave();
     expect([crowd.joined(), crowd.causes(), crowd.values('dropped')]).toEqual([1, ['status-500'], [0]]);
   });
@@ -165,8 +165,8 @@ describe('a participant', () => {
     const [first, second] = [peers.open(), peers.open()];
     const unused = [first, second];
     const server = await serve(async ({ body }) => (body === '' ? [200] : [201, SESSION, (await unused.shift()?.answer(body)) ?? null]));
-    const crowd = await startCrowd({ whep: { url: server.url }, reconnect: { attempts: 1, wait: '10ms' } });
-    await crowd.getsIn();
+    const crowd = await startParticipants({ whep: { url: server.url }, reconnect: { attempts: 1, wait: '10ms' } });
+    await crowd.waitUntilJoined();
     first.close();
     await until('it has rejoined', () => crowd.values('join_failed').length === 2);
     expect([crowd.joined(), crowd.causes(), crowd.values('join_failed')]).toEqual([1, ['dtls-closed'], [0, 0]]);
@@ -187,17 +187,20 @@ describe('custom', () => {
         const offer = async () => socket.send(JSON.stringify({ offer: await giving.offer() }));
         socket.on('message', (data) => {
           const { answer } = JSON.parse(String(data));
-          if (answer !== undefined) giving.takeAnswer(answer);
+          if (answer !== undefined) giving.applyAnswer(answer);
           if (heard.push(answer === undefined ? 'candidate' : 'answer') === 2) void offer();
         });
         await offer();
       },
     );
-    const crowd = await startCrowd({ ...behaviorOfManual('peer: second', { api: server.url, rooms: server.socketUrl }), publish: 'audio' });
-    await crowd.getsIn();
-    await crowd.records('first_packet');
+    const crowd = await startParticipants({
+      ...behaviorOfManual('peer: second', { api: server.url, rooms: server.socketUrl }),
+      publish: 'audio',
+    });
+    await crowd.waitUntilJoined();
+    await crowd.waitForSamples('first_packet');
     await expect.poll(() => heard).toEqual(['answer', 'candidate', 'answer']);
-    await crowd.leavesWell();
+    await crowd.leaveCleanly();
     expect(server.asked[0]?.headers['content-type']).toBe('application/sdp');
   });
 
@@ -215,7 +218,7 @@ describe('custom', () => {
       { until: { json: '$.id' }, captures: { id: '$.id' } },
       { name: 'join', json: { id: '${captured.id}' }, until: { equals: 'in' } },
     ];
-    const crowd = await startCrowd({ custom: { socket: { url: socketUrl }, steps, failWhen: { contains: 'full' } } });
+    const crowd = await startParticipants({ custom: { socket: { url: socketUrl }, steps, failWhen: { contains: 'full' } } });
     await crowd.ended();
     expect([crowd.failures, crowd.values('req_failed:join')]).toEqual([['refused: the server sent full for a"b'], [1]]);
   });
@@ -231,7 +234,7 @@ it.each([
     () => [404],
     (socket) => socket.on('message', () => socket.send(message)),
   );
-  const crowd = await startCrowd({ janus: { url: socketUrl, plugin: 'echotest' } });
+  const crowd = await startParticipants({ janus: { url: socketUrl, plugin: 'echotest' } });
   await crowd.ended();
   expect([crowd.causes(), crowd.broken]).toEqual([[cause], []]);
 });
@@ -241,27 +244,27 @@ it('livekit: participants with the right secret meet until the server disconnect
   await room.listen();
   onTestFinished(() => room.close());
   const livekit = { url: room.url, ...API, room: 'room' };
-  const stranger = await startCrowd({ livekit: { ...livekit, apiSecret: 'wrong' } });
+  const stranger = await startParticipants({ livekit: { ...livekit, apiSecret: 'wrong' } });
   await stranger.ended();
   expect(stranger.causes()).toEqual(['status-401']);
 
   const publish = { video: { rate: '200kbit', frameRate: 10, adaptive: false } };
-  const camera = await startCrowd({ livekit, publish, data: { rate: 10 } }, 1, 'camera');
-  const viewer = await startCrowd({ livekit, publish: 'viewer', subscribe: { layer: 'medium' }, data: { rate: 0 } }, 1, 'viewer');
-  await viewer.records('data_delivery');
-  await viewer.records('first_key_frame');
+  const camera = await startParticipants({ livekit, publish, data: { rate: 10 } }, 1, 'camera');
+  const viewer = await startParticipants({ livekit, publish: 'viewer', subscribe: { layer: 'medium' }, data: { rate: 0 } }, 1, 'viewer');
+  await viewer.waitForSamples('data_delivery');
+  await viewer.waitForSamples('first_key_frame');
   // A muted track has ended and starts again when unmuted, so the gap is not a freeze.
-  const { info } = room.guests.get('camera-0') ?? expect.fail('no camera');
+  const { info } = room.participants.get('camera-0') ?? expect.fail('no camera');
   for (const isMuted of [true, false]) {
     for (const track of info.tracks) track.muted = isMuted;
-    room.guests.get('viewer-0')?.say({ case: 'update', value: { participants: [info] } });
+    room.participants.get('viewer-0')?.send({ case: 'update', value: { participants: [info] } });
   }
-  await viewer.records('first_key_frame', 2);
-  await viewer.leavesWell();
-  const requests = room.guests.get('viewer-0')?.requests;
+  await viewer.waitForSamples('first_key_frame', 2);
+  await viewer.leaveCleanly();
+  const requests = room.participants.get('viewer-0')?.requests;
   expect(requests?.find((each) => each.case === 'trackSetting')?.value).toMatchObject({ quality: 1 });
   expect(requests?.at(-1)?.case).toBe('leave');
-  room.guests.get('camera-0')?.say({ case: 'leave', value: { reason: DisconnectReason.ROOM_DELETED } });
+  room.participants.get('camera-0')?.send({ case: 'leave', value: { reason: DisconnectReason.ROOM_DELETED } });
   await camera.ended();
   expect([camera.joined(), camera.failures]).toEqual([0, ['hung-up: LiveKit disconnected the participant: ROOM_DELETED']]);
 });

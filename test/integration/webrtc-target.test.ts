@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import type { TargetOptions } from '../../tools/target/options.ts';
 import { startTarget } from '../../tools/target/target.ts';
 import { until } from '../support/until.ts';
-import { startCrowd } from '../support/webrtc-crowd.ts';
+import { startParticipants } from '../support/webrtc-crowd.ts';
 
 async function start(options: Partial<TargetOptions> = {}) {
   const target = await startTarget({ sip: 'off', ...options });
@@ -23,24 +23,24 @@ async function start(options: Partial<TargetOptions> = {}) {
 
 it("viewers receive the target's stream and then a publisher's; loss is repaired, and both sides count the same", async () => {
   const { url, seen, change } = await start();
-  const viewers = await startCrowd({ whep: { url: `${url}/whep/stage` }, ice: { trickle: true, restartEvery: '1s' } }, 2, 'viewers');
+  const viewers = await startParticipants({ whep: { url: `${url}/whep/stage` }, ice: { trickle: true, restartEvery: '1s' } }, 2, 'viewers');
   const flows = (packets: number) => {
     const goal = viewers.sum('packets_received:audio') + packets;
-    return viewers.reaches('more packets have arrived', () => viewers.sum('packets_received:audio') >= goal);
+    return viewers.waitUntil('more packets have arrived', () => viewers.sum('packets_received:audio') >= goal);
   };
-  await viewers.records('first_key_frame', 2);
-  const presenter = await startCrowd({ whip: { url: `${url}/whip/stage` }, publish: 'camera-720p-simulcast' }, 1, 'presenter');
-  await presenter.getsIn();
+  await viewers.waitForSamples('first_key_frame', 2);
+  const presenter = await startParticipants({ whip: { url: `${url}/whip/stage` }, publish: 'camera-720p-simulcast' }, 1, 'presenter');
+  await presenter.waitUntilJoined();
   await flows(50);
   await change({ rtpLossRate: 0.1 });
-  await viewers.reaches('retransmissions were requested', () => seen().nacks.in >= 3);
+  await viewers.waitUntil('retransmissions were requested', () => seen().nacks.in >= 3);
   await change({ rtpLossRate: 0 });
   await flows(60);
-  await viewers.reaches('ICE was restarted', () => seen().paths >= 5);
-  await viewers.reaches('all sent packets have arrived', () => viewers.sum('packets_received') === seen().rtp.out);
-  await presenter.reaches('all published packets have arrived', () => presenter.sum('packets_sent') === seen().rtp.in);
-  await viewers.leavesWell();
-  await presenter.leavesWell();
+  await viewers.waitUntil('ICE was restarted', () => seen().paths >= 5);
+  await viewers.waitUntil('all sent packets have arrived', () => viewers.sum('packets_received') === seen().rtp.out);
+  await presenter.waitUntil('all published packets have arrived', () => presenter.sum('packets_sent') === seen().rtp.in);
+  await viewers.leaveCleanly();
+  await presenter.leaveCleanly();
   expect(viewers.values('frame_height').at(-1)).toBe(180);
   expect([viewers.sum('lost:video') > 0, viewers.sum('unrepaired:video'), viewers.sum('rejected')]).toEqual([true, 0, 0]);
   expect(seen()).toMatchObject({ connections: { active: 0, secured: 3, ended: { left: 3 } }, nacks: { in: viewers.sum('nacks:us') } });
@@ -50,15 +50,15 @@ it('in the room of sfu.yaml, each participant receives the set number of others,
   const { wsUrl, seen } = await start();
   const { custom } = parse(readFileSync(new URL('../../scenarios/sfu.yaml', import.meta.url), 'utf8')).groups.people.behavior;
   const behavior = { custom: { ...custom, socket: { url: `${wsUrl}/sfu/a?name=\${endpoint.id}&others=1` } }, turns: { every: '1s' } };
-  const host = await startCrowd(behavior, 1, 'host');
-  await host.getsIn();
-  const people = await startCrowd(behavior, 2);
-  await people.records('first_key_frame', 2);
-  await host.records('first_key_frame');
-  await host.leavesWell();
-  await people.records('first_key_frame', 4);
-  await people.records('speaker_switch');
-  await people.leavesWell();
+  const host = await startParticipants(behavior, 1, 'host');
+  await host.waitUntilJoined();
+  const people = await startParticipants(behavior, 2);
+  await people.waitForSamples('first_key_frame', 2);
+  await host.waitForSamples('first_key_frame');
+  await host.leaveCleanly();
+  await people.waitForSamples('first_key_frame', 4);
+  await people.waitForSamples('speaker_switch');
+  await people.leaveCleanly();
   await until('all have left', () => seen().connections.active === 0);
   expect([host, people].map((crowd) => crowd.values('first_packet:video').length)).toEqual([1, 4]);
   expect(seen().connections.ended).toEqual({ left: 3 });
@@ -71,7 +71,7 @@ it('rejects unsupported requests and applies its error rate, with CORS headers t
     return `${status} ${headers.get('access-control-allow-origin')}`;
   };
   const causesOf = async (publish: unknown) => {
-    const crowd = await startCrowd({ whip: { url: `${url}/whip/a` }, publish });
+    const crowd = await startParticipants({ whip: { url: `${url}/whip/a` }, publish });
     await until('it has joined or failed', () => crowd.joined() + crowd.failures.length > 0);
     return crowd.causes();
   };

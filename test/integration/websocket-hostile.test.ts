@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
-import { startLab, trendOf } from '../support/worker-lab.ts';
+import { startWorkerHarness, trendOf } from '../support/worker-lab.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 afterEach(async () => {
@@ -28,7 +28,7 @@ async function serve(after: (socket: Socket, path: string) => void): Promise<str
 }
 
 const megabytes64 = Buffer.from([0x82, 127, 0, 0, 0, 0, 4, 0, 0, 0, 1, 2, 3]);
-const deeds: Readonly<Record<string, (socket: Socket) => unknown>> = {
+const violations: Readonly<Record<string, (socket: Socket) => unknown>> = {
   '/mid-frame': (socket) => socket.end(Buffer.from([0x81, 100, 65, 66])),
   '/reset': (socket) => setTimeout(() => socket.resetAndDestroy(), 50),
   '/64-megabytes': (socket) => socket.write(megabytes64),
@@ -39,8 +39,8 @@ const deeds: Readonly<Record<string, (socket: Socket) => unknown>> = {
 };
 
 it('reports each violation with the same cause for both clients', async () => {
-  const host = await serve((socket, path) => deeds[path]?.(socket));
-  const groups = Object.keys(deeds).flatMap((path) =>
+  const host = await serve((socket, path) => violations[path]?.(socket));
+  const groups = Object.keys(violations).flatMap((path) =>
     (['thin', 'ws'] as const).map((client) => {
       // A connection with compression uses the `ws` library.
       const behavior = { url: `ws://${host}${path}`, ping: '200ms', compression: client === 'ws' };
@@ -50,12 +50,15 @@ it('reports each violation with the same cause for both clients', async () => {
       ];
     }),
   );
-  const lab = await startLab({ scenario: JSON.stringify({ name: 'hostile', groups: Object.fromEntries(groups) }), targets: [host] });
+  const lab = await startWorkerHarness({
+    scenario: JSON.stringify({ name: 'hostile', groups: Object.fromEntries(groups) }),
+    targets: [host],
+  });
   cleanups.push(() => lab.close());
   await lab.runAll();
   const kindsOf = (client: string): Record<string, string[]> =>
     Object.fromEntries(
-      Object.keys(deeds).map((path) => {
+      Object.keys(violations).map((path) => {
         const own = lab.errors().filter(({ group }) => group === `${client}${path.slice(1)}`);
         return [path, [...new Set(own.map(({ side, cause }) => `${side} ${cause}`))]];
       }),

@@ -9,9 +9,9 @@ import { useServer } from 'graphql-ws/use/ws';
 import { Server as SocketIo } from 'socket.io';
 import { afterEach, expect, it } from 'vitest';
 import { type WebSocket, WebSocketServer } from 'ws';
-import { optionsShape } from '../../node/endpoints/websocket/options.ts';
+import { optionsSchema } from '../../node/endpoints/websocket/options.ts';
 import { retryAfterMs } from '../../node/http/retry-after.ts';
-import { counterOf, rateOf, startLab, type WorkerLab } from '../support/worker-lab.ts';
+import { counterOf, rateOf, startWorkerHarness, type WorkerHarness } from '../support/worker-lab.ts';
 
 /** A client that has not responded to a ping by the next one is dropped. */
 const KEEP_ALIVE_MS = 300;
@@ -30,10 +30,10 @@ async function listen(server: Server): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-async function run(host: string, behavior: object, forMs = '2s'): Promise<WorkerLab> {
+async function run(host: string, behavior: object, forMs = '2s'): Promise<WorkerHarness> {
   const load = { endpoints: 2, shape: [{ step: 2, for: forMs }] };
   const scenario = JSON.stringify({ name: 'lab', groups: { people: { type: 'websocket', load, gracefulStop: '1s', behavior } } });
-  const lab = await startLab({ scenario, targets: [host] });
+  const lab = await startWorkerHarness({ scenario, targets: [host] });
   cleanups.push(() => lab.close());
   await lab.runAll();
   return lab;
@@ -115,16 +115,16 @@ it('stays connected to graphql-ws, and receives its subscription', async () => {
   expect(ends).toEqual([1000, 1000]);
 });
 
-interface Heard {
+interface Received {
   readonly headers: IncomingMessage['headers'];
   readonly messages: string[];
 }
 
 /** Starts a plain server that passes each socket to `greet`. */
-async function plain(greet: (socket: WebSocket) => void): Promise<{ host: string; heard: Heard[] }> {
+async function plain(greet: (socket: WebSocket) => void): Promise<{ host: string; heard: Received[] }> {
   const server = createServer((_request, response) => response.writeHead(200, { 'set-cookie': 'sid=abc; Path=/' }).end('{}'));
   const sockets = new WebSocketServer({ server, perMessageDeflate: true });
-  const heard: Heard[] = [];
+  const heard: Received[] = [];
   sockets.on('connection', (socket, { headers }) => {
     const messages: string[] = [];
     heard.push({ headers, messages });
@@ -221,4 +221,4 @@ it.each([
   { closeCode: 2000 },
   { headers: { 'Sec-WebSocket-Protocol': 'x' } },
   { hello: [{ text: 'a', base64: 'b' }] },
-])('rejects %j before anything starts', (wrong) => expect(optionsShape.safeParse({ url: 'ws://h/', ...wrong }).success).toBe(false));
+])('rejects %j before anything starts', (wrong) => expect(optionsSchema.safeParse({ url: 'ws://h/', ...wrong }).success).toBe(false));

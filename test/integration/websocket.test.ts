@@ -8,7 +8,7 @@ import { createServer, type Server } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { startTarget } from '../../tools/target/target.ts';
-import { counterOf, rateOf, startLab, trendOf, type WorkerLab } from '../support/worker-lab.ts';
+import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../support/worker-lab.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
 afterEach(async () => {
@@ -16,7 +16,7 @@ afterEach(async () => {
 });
 
 const hostOf = (url: string): string => new URL(url).host;
-const causesOf = (lab: WorkerLab): string[] => [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
+const causesOf = (lab: WorkerHarness): string[] => [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
 
 /** The behavior for the embedded target's rooms. The endpoint type has no special support for them. */
 const roomBehavior = (httpUrl: string, wsUrl: string) => ({
@@ -58,7 +58,7 @@ async function startRooms(extra: object = {}, load: object = { endpoints: 6, sha
     behavior: { ...roomBehavior(target.url, target.wsUrl), ...extra },
   };
   const scenario = JSON.stringify({ name: 'rooms', meetings, groups: { people: group } });
-  const lab = await startLab({ scenario, targets: [hostOf(target.url)] });
+  const lab = await startWorkerHarness({ scenario, targets: [hostOf(target.url)] });
   cleanups.push(() => lab.close());
   return { target, lab };
 }
@@ -69,7 +69,7 @@ describe('rooms of the embedded target', () => {
     const shard = lab.shards.find(({ kind }) => kind === 'meetings');
     if (shard === undefined) throw new Error('no meeting shard');
     lab.host.handle({ type: 'provision', id: '0.1', shard, meetings: [0, 1] });
-    const { facts } = await lab.said('provisioned');
+    const { facts } = await lab.waitForMessage('provisioned');
     const running = lab.runAll();
     expect(facts.map(({ meeting }) => meeting).sort()).toEqual([0, 1]);
     expect(target.stats().meetings.active).toBe(2);
@@ -93,14 +93,14 @@ describe('rooms of the embedded target', () => {
     expect(lab.counts()).toEqual({ started: 6, finished: 6, failed: 0 });
     expect(target.stats().participants.active).toBe(0);
     lab.host.handle({ type: 'teardown', id: '0.1', shard, meetings: facts });
-    expect(await lab.said('torn-down')).toMatchObject({ failures: 0, meetings: expect.arrayContaining([0, 1]) });
+    expect(await lab.waitForMessage('torn-down')).toMatchObject({ failures: 0, meetings: expect.arrayContaining([0, 1]) });
     expect(target.stats().meetings.active).toBe(0);
   });
 
   it('sends messages of the requested size, with numbers as JSON numbers', async () => {
-    const heard: string[] = [];
+    const received: string[] = [];
     const server = await startServer();
-    server.on('connection', (socket) => socket.on('message', (data) => heard.push(String(data))));
+    server.on('connection', (socket) => socket.on('message', (data) => received.push(String(data))));
     const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const send = {
       rate: 20,
@@ -108,10 +108,10 @@ describe('rooms of the embedded target', () => {
       json: { n: '${message.seq}', at: '${message.sentAtMs}', id: '${message.id}', pad: '${message.padding}' },
     };
     const lab = await runPlain({ url, hello: [{ text: 'hello ${endpoint.id}' }], goodbye: [{ text: 'bye' }], send }, url, '300ms');
-    expect(heard[0]).toBe('hello people-0');
-    expect(heard.at(-1)).toBe('bye');
-    expect(Buffer.byteLength(heard[1] ?? '')).toBe(120);
-    expect(JSON.parse(heard[1] ?? '')).toMatchObject({ n: 0, at: expect.any(Number), id: 'people-0.0.0.0' });
+    expect(received[0]).toBe('hello people-0');
+    expect(received.at(-1)).toBe('bye');
+    expect(Buffer.byteLength(received[1] ?? '')).toBe(120);
+    expect(JSON.parse(received[1] ?? '')).toMatchObject({ n: 0, at: expect.any(Number), id: 'people-0.0.0.0' });
     expect(causesOf(lab)).toEqual([]);
   });
 });
@@ -128,9 +128,9 @@ async function closeServer(server: WebSocketServer): Promise<void> {
   await new Promise((resolve) => server.close(resolve));
 }
 
-async function runPlain(behavior: object, url: string, forMs: string): Promise<WorkerLab> {
+async function runPlain(behavior: object, url: string, forMs: string): Promise<WorkerHarness> {
   const group = { type: 'websocket', load: { endpoints: 1, shape: [{ step: 1, for: forMs }] }, gracefulStop: '500ms', behavior };
-  const lab = await startLab({ scenario: JSON.stringify({ name: 'plain', groups: { people: group } }), targets: [hostOf(url)] });
+  const lab = await startWorkerHarness({ scenario: JSON.stringify({ name: 'plain', groups: { people: group } }), targets: [hostOf(url)] });
   cleanups.push(() => lab.close());
   await lab.runAll();
   return lab;
@@ -229,16 +229,16 @@ describe('a misbehaving target', () => {
     const waiting = await runPlain({ url, send: { rate: 10, text: '${message.id}' }, roundTrip }, url, '1s');
     expect(causesOf(waiting)).toEqual(['target unanswered']);
     expect(waiting.counts()).toEqual({ started: 1, finished: 1, failed: 0 });
-    let heard = 0;
+    let received = 0;
     server.once('connection', (socket: WebSocket) =>
       socket.on('message', (data) => {
-        if (++heard !== 2) socket.send(JSON.stringify({ echo: true, id: String(data) }));
+        if (++received !== 2) socket.send(JSON.stringify({ echo: true, id: String(data) }));
       }),
     );
     const answered = await runPlain({ url, send: { rate: 10, text: '${message.id}' }, roundTrip }, url, '1s');
     expect(causesOf(answered)).toEqual(['target no-answer']);
     const { pass, total } = rateOf(answered.metric('ws_rtt_answered'));
-    expect([total - pass, heard > 5]).toEqual([1, true]);
+    expect([total - pass, received > 5]).toEqual([1, true]);
     server.on('connection', (socket: WebSocket) => setTimeout(() => socket.terminate(), 100));
     expect((await runPlain({ url }, url, '5s')).counts()).toEqual({ started: 1, finished: 0, failed: 1 });
   });

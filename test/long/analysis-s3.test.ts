@@ -11,22 +11,22 @@ import { DeleteObjectCommand, ListObjectsV2Command } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { needs } from '../support/parts.ts';
-import { openFauxqsLab, type S3Lab } from '../support/store-labs.ts';
+import { openFauxqsHarness, type S3Harness } from '../support/store-labs.ts';
 import { exitCodeOverBudget } from '../support/verdicts.ts';
 
 const curl = needs('curl');
 const MAIN = join(import.meta.dirname, '../../node/main.ts');
 const SLOW_MS = 240_000;
 
-const said = (code: number, text: string) => ({ code, text: expect.stringContaining(text) });
+const outcome = (code: number, text: string) => ({ code, text: expect.stringContaining(text) });
 
 describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
   curl.title('a bucket with runs from `run` and `%s`'),
   { timeout: SLOW_MS },
-  (verb) => {
+  (command) => {
     let delayMs = 10;
     const target = createServer((_request, response) => setTimeout(() => response.end(), delayMs));
-    let lab: S3Lab;
+    let lab: S3Harness;
     let env: NodeJS.ProcessEnv;
     let store: string;
     let first: Summary;
@@ -52,7 +52,7 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
     }
 
     beforeAll(async () => {
-      lab = await openFauxqsLab();
+      lab = await openFauxqsHarness();
       store = `s3://${lab.bucket}/team/shop`;
       const { accessKeyId, secretAccessKey } = await lab.client.config.credentials();
       env = {
@@ -78,17 +78,17 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
     });
 
     it('stores a baseline next to the run, and reports that run as the only one', async () => {
-      expect(await quilt(`baseline save main ${store}#${first.run.runId} --force`)).toMatchObject(said(0, `saved main in ${store}`));
-      expect(await quilt('baseline list')).toMatchObject(said(0, first.run.runId));
+      expect(await quilt(`baseline save main ${store}#${first.run.runId} --force`)).toMatchObject(outcome(0, `saved main in ${store}`));
+      expect(await quilt('baseline list')).toMatchObject(outcome(0, first.run.runId));
       const { out } = await quilt(`report ${store} --json --out html=run.html`);
       expect(JSON.parse(out).requests).toEqual(first.requests);
       expect(readFileSync(join(lab.folder, 'run.html'), 'utf8')).toContain(first.run.runId);
     });
 
-    it(`compares the run of ${verb} with the baseline`, async () => {
+    it(`compares the run of ${command} with the baseline`, async () => {
       delayMs = 1500;
       const flags = '--baseline main --max-worse 10% --json';
-      const { code, out, text } = await (verb === 'seed'
+      const { code, out, text } = await (command === 'seed'
         ? seeded(flags)
         : quilt(`launch s.yaml --on local:eu:c1=1 --artifacts ${store} ${flags}`));
       expect(text).toContain('first: baseline main');
@@ -98,25 +98,25 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
     });
 
     it('compares with a baseline until it is removed, and then starts nothing', async () => {
-      expect(await quilt(`compare --baseline main ${store}#${second.run.runId}`)).toMatchObject(said(0, `run ${first.run.runId}`));
-      expect(await quilt('baseline remove main')).toMatchObject(said(0, 'removed'));
-      const words = verb === 'seed' ? 'seed --scenario s.yaml' : 'launch s.yaml --on local:eu:c1=1';
-      expect(await quilt(`${words} --baseline main`)).toMatchObject({ ...said(104, 'no baseline main'), out: '' });
+      expect(await quilt(`compare --baseline main ${store}#${second.run.runId}`)).toMatchObject(outcome(0, `run ${first.run.runId}`));
+      expect(await quilt('baseline remove main')).toMatchObject(outcome(0, 'removed'));
+      const words = command === 'seed' ? 'seed --scenario s.yaml' : 'launch s.yaml --on local:eu:c1=1';
+      expect(await quilt(`${words} --baseline main`)).toMatchObject({ ...outcome(104, 'no baseline main'), out: '' });
     });
 
     it("has both runs in its trend, whose gate fails without the newest run's summary", async () => {
       const words = `trend ${store} --with-tainted --fail-within 1`;
-      expect(await quilt(words)).toMatchObject(said(0, '2 runs: at least'));
+      expect(await quilt(words)).toMatchObject(outcome(0, '2 runs: at least'));
       const { Contents = [] } = await lab.client.send(
         new ListObjectsV2Command({ Bucket: lab.bucket, Prefix: `team/shop/${second.run.runId}/` }),
       );
       for (const { Key } of Contents)
         if (Key?.includes('summary.json')) await lab.client.send(new DeleteObjectCommand({ Bucket: lab.bucket, Key }));
-      expect(await quilt(words)).toMatchObject(said(116, 'including the newest'));
+      expect(await quilt(words)).toMatchObject(outcome(116, 'including the newest'));
     });
 
     it.each(['report', 'trend', 'baseline list --baselines'])('%s names a missing bucket', async (words) => {
-      expect(await quilt(`${words} s3://absent/shop`)).toMatchObject(said(104, 'absent'));
+      expect(await quilt(`${words} s3://absent/shop`)).toMatchObject(outcome(104, 'absent'));
     });
   },
 );

@@ -12,10 +12,10 @@ import { endpointType } from '../../node/endpoints/browser/index.ts';
 import type { EndpointType } from '../../node/endpoints/endpoint.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { endpointCompliance } from '../compliance/endpoint.ts';
-import { createHarness } from '../compliance/endpoint-harness.ts';
-import { type NastyServer, startNastyServer } from '../compliance/nasty-server.ts';
+import { createEndpointHarness } from '../compliance/endpoint-harness.ts';
+import { type MisbehavingServer, startMisbehavingServer } from '../compliance/nasty-server.ts';
 import { needs } from '../support/parts.ts';
-import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 import { expectPassed, summaryIn } from '../support/verdicts.ts';
 
@@ -24,7 +24,7 @@ const need = needs('chromium');
 
 endpointCompliance(type, {
   behavior: (port) => ({ url: `http://127.0.0.1:${port}/` }),
-  sign: 'browser_step_duration',
+  expectedMetric: 'browser_step_duration',
   needs: ['chromium'],
 });
 
@@ -41,8 +41,8 @@ const pagesOf = (elsewhere: string): Record<string, string> => ({
 });
 
 describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, () => {
-  let kit: SwarmKit;
-  let elsewhere: NastyServer;
+  let kit: SwarmHarness;
+  let elsewhere: MisbehavingServer;
   let origin: string;
   let said: string[];
   const server = createServer(({ url = '' }, response) => {
@@ -52,7 +52,11 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
     else response.writeHead(url.startsWith('/missing') ? 404 : 200, { 'content-type': 'text/html' }).end(page);
   });
   beforeAll(async () => {
-    [kit, elsewhere] = await Promise.all([createSwarmKit(), startNastyServer(), once(server.listen(0, '127.0.0.1'), 'listening')]);
+    [kit, elsewhere] = await Promise.all([
+      createSwarmHarness(),
+      startMisbehavingServer(),
+      once(server.listen(0, '127.0.0.1'), 'listening'),
+    ]);
     origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   }, PATIENCE_MS);
   beforeEach(() => {
@@ -62,7 +66,7 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
 
   /** Runs one session until it has joined or has ended. */
   async function visit(path: string, more: object = {}) {
-    const harness = await createHarness(type, type.options.parse({ url: origin + path, ...more }), [origin]);
+    const harness = await createEndpointHarness(type, type.options.parse({ url: origin + path, ...more }), [origin]);
     onTestFinished(harness.close);
     const running = harness.run(6_000);
     let isEnded = false;
@@ -72,7 +76,7 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
     await until('it has joined or ended', () => isEnded || harness.joined() > 0, PATIENCE_MS);
     running.abort('leave');
     await ended;
-    expect(harness.complaints).toEqual([]);
+    expect(harness.violations).toEqual([]);
     return harness;
   }
 
@@ -124,7 +128,7 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
 
   it('whose Chromium dies in a step counts as a generator error, and the next session gets a new Chromium', async () => {
     const behavior = { url: `${origin}/form`, steps: [{ click: 'button' }, { wait: '#never' }], flags: [`--of-kit=${kit.folder}`] };
-    const harness = await createHarness(type, type.options.parse(behavior), [origin]);
+    const harness = await createEndpointHarness(type, type.options.parse(behavior), [origin]);
     onTestFinished(harness.close);
     for (const count of [1, 2]) {
       const { ended } = harness.run(1_000);

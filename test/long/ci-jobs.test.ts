@@ -12,7 +12,7 @@ import { SaxesParser } from 'saxes';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { blocksOf } from '../support/docs.ts';
-import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm-kit.ts';
 import { exitCodeOverBudget, expectPassed, summaryIn } from '../support/verdicts.ts';
 
 interface GitHubStep {
@@ -36,9 +36,9 @@ const [github, gitlab] = blocksOf(page)
   .filter(({ language, heading }) => language === 'yml' && ['GitHub Actions', 'GitLab CI'].includes(heading))
   .map((block) => parse(block.text)) as [GitHubJob, GitLabJob];
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmKit();
+  kit = await createSwarmHarness();
   const programs = {
     npm: 'test "$*" = "install --global the-program"',
     'quilt-swarm': `exec '${process.execPath}' '${kit.dist}/quilt-swarm.mjs' "$@"`,

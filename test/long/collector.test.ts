@@ -46,7 +46,7 @@ it('makes a late window and a departing node wait until the report is complete',
   const add = (number: number): void =>
     collector.add([[framed('a', makeWindow({ number, startMs: number * 1000, durations: { viewers: [1] } }))]]);
   add(1);
-  void collector.judge({ ...end, notes: [], lostAtMs });
+  void collector.evaluateRun({ ...end, notes: [], lostAtMs });
   await summarized.promise;
   add(2);
   await collector.stop();

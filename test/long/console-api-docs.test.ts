@@ -11,18 +11,18 @@ import { summarySchema as summary } from '../../node/report/schemas/summary.ts';
 import type { StartedRun } from '../../tools/console/protocol.ts';
 import { blocksOf } from '../support/docs.ts';
 import { needs } from '../support/parts.ts';
-import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 import { exitCodeFor, expectPassed, summaryIn } from '../support/verdicts.ts';
 
 const page = readFileSync(fileURLToPath(new URL('../../docs/console-api.md', import.meta.url)), 'utf8');
 const examples = (language: string): string[] => blocksOf(page).flatMap((block) => (block.language === language ? [block.text] : []));
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 let origin: string;
 let token: string;
 beforeAll(async () => {
-  kit = await createSwarmKit();
+  kit = await createSwarmHarness();
   const console_ = kit.start('console', '--listen', '0', '--operator-token');
   await until('there is a token', () => console_.out().split('\n').length > 2, PATIENCE_MS);
   const [link = '', line = ''] = console_.out().split('\n');

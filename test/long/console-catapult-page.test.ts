@@ -1,17 +1,17 @@
 import type { Page, Request } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { versionOf } from '../../tools/console/server/scenario-folder.ts';
+import { scenarioEtag } from '../../tools/console/server/scenario-folder.ts';
 import { demoScenarioText } from '../support/console-demo/catapult.ts';
 import { createDemoFeed } from '../support/console-demo/feed.ts';
 import type { DemoServer, DemoServerInit } from '../support/console-demo/server.ts';
-import { DESKTOP, overflow, type PageKit, usePageKit } from '../support/page-kit.ts';
+import { DESKTOP, horizontalOverflow, type PageHarness, usePageHarness } from '../support/page-kit.ts';
 import { needs } from '../support/parts.ts';
 
 const need = needs('chromium');
 const HOSTILE = '<img src=x onerror=document.title=1>\u001b[31m\u202eevil';
 const LAUNCHED = '2026-11-27T08-00-00-rush-hour';
 
-let kit: PageKit;
+let kit: PageHarness;
 
 async function open(
   init: DemoServerInit,
@@ -31,7 +31,7 @@ const posted = async (page: Page, path: string, press: () => Promise<void>): Pro
 };
 
 describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the page'), () => {
-  usePageKit((made) => (kit = made));
+  usePageHarness((made) => (kit = made));
 
   it('scales a group to any factor, and resumes it to that factor after a reload', async () => {
     const { page, demo } = await open({}, '#/live');
@@ -86,7 +86,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     await page.getByRole('button', { name: 'Stop now…' }).click();
     await page.getByRole('dialog').waitFor();
     const state = { ...createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).state(30, 0, 1), runId: 'another' };
-    demo.tell({ type: 'state', state });
+    demo.send({ type: 'state', state });
     await page.getByRole('alert').getByText('The page switched to another run').waitFor();
     expect(await page.getByRole('dialog').count(), 'the dialog referred to the previous run').toBe(0);
     const started = {
@@ -98,7 +98,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
       run: 'b',
       hasFailed: false,
     } as const;
-    demo.tell({ type: 'started', started: { ...started, isOfOthers: true, beside: { run: 'runs-own', isOwn: true } } });
+    demo.send({ type: 'started', started: { ...started, isOfOthers: true, beside: { run: 'runs-own', isOwn: true } } });
     await page.getByRole('alert').getByText('runs-own').waitFor();
     await page.getByRole('button', { name: 'Stop now…' }).click();
     await page.getByRole('dialog').getByRole('button', { name: 'Stop now' }).click();
@@ -118,10 +118,10 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
       run: null,
       hasFailed: false,
     } as const;
-    demo.tell({ type: 'started', started });
-    demo.tell({ type: 'away', message: 'the swarm is forming', heardWallMs: null, isOver: false, isForming: true });
+    demo.send({ type: 'started', started });
+    demo.send({ type: 'away', message: 'the swarm is forming', heardWallMs: null, isOver: false, isForming: true });
     await page.getByRole('button', { name: 'Stop…' }).click();
-    demo.tell({ type: 'state', state: createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).state(30, 0, 1) });
+    demo.send({ type: 'state', state: createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).state(30, 0, 1) });
     await page.getByRole('timer').waitFor();
     await page.getByRole('dialog').getByRole('button', { name: 'Stop', exact: true }).click();
     await expect.poll(() => demo.orders).toEqual([{ order: 'interrupt' }]);
@@ -156,7 +156,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     await launch.click();
     expect(await posted(page, 'runs', () => dialog.getByRole('button', { name: 'Launch', exact: true }).click())).toEqual({
       path: 'spike.yaml',
-      version: versionOf(demoScenarioText('spike.yaml')),
+      version: scenarioEtag(demoScenarioText('spike.yaml')),
       variables: {},
       nodes: 4,
       agreedUsd: expect.closeTo(0.1853, 3),
@@ -281,7 +281,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     const { page } = await open({ hostile: 'x'.repeat(300), started: 'launching' }, hash, { width: 360, height: 740 });
     await page.getByRole('button', { name }).click();
     await page.getByRole('dialog').locator('.command').waitFor();
-    expect(await overflow(page)).toBe(0);
+    expect(await horizontalOverflow(page)).toBe(0);
     const box = await page.getByRole('dialog').boundingBox();
     expect([(box?.x ?? -1) >= 0, (box?.x ?? 0) + (box?.width ?? 1e9) <= 360]).toEqual([true, true]);
   });
@@ -290,6 +290,6 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     const { page } = await open({ hostile: 'x'.repeat(300) }, `#/catapult/spike.yaml/again/${LAUNCHED}`, { width: 360, height: 740 });
     await page.locator('.placement').nth(1).waitFor();
     await page.locator('#plan').getByRole('table', { name: 'Cost by provider' }).waitFor();
-    expect(await overflow(page)).toBe(0);
+    expect(await horizontalOverflow(page)).toBe(0);
   });
 });

@@ -6,17 +6,17 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { launchChromium } from '../support/chromium.ts';
 import { needs } from '../support/parts.ts';
-import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 
 const need = needs('chromium');
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 let browser: Browser;
 
 describe.skipIf(need.isMissing)(need.title('the console in an empty folder'), () => {
   beforeAll(async () => {
-    kit = await createSwarmKit();
+    kit = await createSwarmHarness();
     browser = await launchChromium();
   }, PATIENCE_MS);
   afterAll(async () => {

@@ -4,7 +4,7 @@
 
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { goToView, type PageKit, usePageKit, type View, views } from '../support/page-kit.ts';
+import { goToView, type PageHarness, type PageView, usePageHarness, views } from '../support/page-kit.ts';
 import { needs } from '../support/parts.ts';
 
 const need = needs('chromium');
@@ -13,9 +13,9 @@ const QUIET_HOURS = 0.12;
 /** Three seconds before a fault begins in the demo's run. */
 const BEFORE_FAULT_HOURS = 363 / 3600;
 
-let kit: PageKit;
+let kit: PageHarness;
 
-const view = (wanted: string): View => {
+const view = (wanted: string): PageView => {
   const found = views.find(({ name }) => name === wanted);
   if (found === undefined) throw new Error(`no view is named ${wanted}`);
   return found;
@@ -57,7 +57,7 @@ const listen = (page: Page): Promise<void> =>
 const heard = (page: Page): Promise<string[]> => page.evaluate('window.heard');
 
 describe.skipIf(need.isMissing)(need.title('the console page in a screen reader'), () => {
-  usePageKit((made) => (kit = made));
+  usePageHarness((made) => (kit = made));
 
   it('Scoreboard: the state first, then problems, controls, groups and thresholds', async () => {
     const { demo, page } = await kit.open({ hours: QUIET_HOURS });

@@ -3,15 +3,15 @@
 
 import type { Locator, Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { goToView, openLogin, type PageKit, usePageKit, type View, views } from '../support/page-kit.ts';
+import { goToView, openLogin, type PageHarness, type PageView, usePageHarness, views } from '../support/page-kit.ts';
 import { needs } from '../support/parts.ts';
 
 const need = needs('chromium');
 const STOPS_MAX = 250;
 
-let kit: PageKit;
+let kit: PageHarness;
 
-const view = (wanted: string): View => {
+const view = (wanted: string): PageView => {
   const found = views.find(({ name }) => name === wanted);
   if (found === undefined) throw new Error(`no view is named ${wanted}`);
   return found;
@@ -51,7 +51,7 @@ const focused = (page: Page): Promise<{ at: number | null; fault: string }> =>
 const hasFocus = (place: Locator): Promise<boolean> => place.evaluate((element) => element.matches(':focus'));
 
 describe.skipIf(need.isMissing)(need.title('the console page by keyboard'), () => {
-  usePageKit((made) => (kit = made));
+  usePageHarness((made) => (kit = made));
 
   it.each(['Scoreboard', 'Scoreboard, log of a node', 'Catapult, with problems', 'Runs', 'Report'])(
     'reaches every control in order, with a visible focus and no trap: %s',
@@ -156,6 +156,6 @@ describe.skipIf(need.isMissing)(need.title('the console page by keyboard'), () =
     await page.keyboard.press('Enter');
     await page.getByRole('status').filter({ hasText: 'this link was used already' }).waitFor();
     // The browser logs every error response.
-    expect(kit.complaints()).toEqual([expect.stringContaining('401')]);
+    expect(kit.takeErrors()).toEqual([expect.stringContaining('401')]);
   });
 });

@@ -7,14 +7,14 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import WebSocket from 'ws';
 import type { LiveMessage, LiveState, SessionView } from '../../tools/console/protocol.ts';
-import { liveMessage } from '../../tools/console/schemas/live.ts';
-import { expectAsDescribed } from '../support/api-answers.ts';
-import { createSwarmKit, PATIENCE_MS, type Ran, type SwarmKit } from '../support/swarm-kit.ts';
+import { liveMessageSchema } from '../../tools/console/schemas/live.ts';
+import { expectDocumentedResponse } from '../support/api-answers.ts';
+import { createSwarmHarness, PATIENCE_MS, type StartedCommand, type SwarmHarness } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmKit();
+  kit = await createSwarmHarness();
 }, PATIENCE_MS);
 afterAll(() => kit.close());
 
@@ -37,24 +37,24 @@ async function visit(address: string): Promise<Visitor> {
         body === undefined ? { headers: { cookie } } : { method: 'POST', headers: { ...headers, cookie }, body: JSON.stringify(body) };
       const answer = await fetch(`${origin}/api/v1/${path}`, init);
       const text = await answer.text();
-      expectAsDescribed(body === undefined ? 'GET' : 'POST', `/api/v1/${path}`, answer.status, text);
+      expectDocumentedResponse(body === undefined ? 'GET' : 'POST', `/api/v1/${path}`, answer.status, text);
       return JSON.parse(text) as never;
     },
     watch() {
       const socket = new WebSocket(`${origin.replace('http', 'ws')}/api/v1/live`, { headers: { cookie, origin } });
       const messages: LiveMessage[] = [];
-      socket.on('message', (bytes) => messages.push(liveMessage.parse(JSON.parse(bytes.toString())) as LiveMessage));
+      socket.on('message', (bytes) => messages.push(liveMessageSchema.parse(JSON.parse(bytes.toString())) as LiveMessage));
       return { messages, closed: new Promise((resolve) => socket.once('close', resolve)) };
     },
   };
 }
 
-async function pageOf(node: Ran, words = 'console: '): Promise<string> {
+async function pageOf(node: StartedCommand, words = 'console: '): Promise<string> {
   await until('the node prints its console link', () => node.err().includes(words), PATIENCE_MS);
   return new RegExp(`${words}(\\S+)`).exec(node.err())?.[1] ?? '';
 }
 
-async function scrape(node: Ran): Promise<string> {
+async function scrape(node: StartedCommand): Promise<string> {
   const url = /metrics at (\S+)/.exec(node.err())?.[1] ?? '';
   expect((await fetch(url.replace('/metrics', '/other'))).status).toBe(404);
   const answer = await fetch(url);

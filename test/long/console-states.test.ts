@@ -9,15 +9,15 @@ import { storedReport } from '../../node/commands/parts/stored-run.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { launchChromium } from '../support/chromium.ts';
 import { needs } from '../support/parts.ts';
-import { createSwarmKit, PATIENCE_MS, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness, seedFolder } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 
 const need = needs('chromium');
 
 /** Texts that must not appear for a run on one machine. */
-const OF_MANY = ['Shards', 'term ', 'epoch', 'Cost'];
+const MULTI_MACHINE_TEXTS = ['Shards', 'term ', 'epoch', 'Cost'];
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 let browser: Browser;
 let page: Page;
 let older: Summary;
@@ -26,7 +26,7 @@ let older: Summary;
 const summary = (): Summary | null => storedReport(kit.runFolder())?.summary ?? null;
 const runId = (): string => (JSON.parse(readFileSync(join(kit.runFolder(), 'manifest.json'), 'utf8')) as { runId: string }).runId;
 
-const stand = (): Promise<string | null> => page.getByRole('banner').getByRole('status').textContent();
+const status = (): Promise<string | null> => page.getByRole('banner').getByRole('status').textContent();
 const text = (): Promise<string> => page.evaluate('document.getElementById("app").innerText');
 
 async function start(scenario: string): Promise<void> {
@@ -40,7 +40,7 @@ async function start(scenario: string): Promise<void> {
 }
 
 /** Checks that verdict, metrics and footer match the stored report. */
-async function tellsReport(): Promise<void> {
+async function expectReport(): Promise<void> {
   const told = summary();
   if (told === null) throw new Error('the folder has no report');
   const { run, verdict, load } = told;
@@ -53,15 +53,15 @@ async function tellsReport(): Promise<void> {
   expect(await report.getByText(`exit code ${verdict.exitCode}`).count()).toBe(1);
   expect(await report.locator('.figure', { hasText: 'Started' }).first().textContent()).toContain(`Started${load.total.started} `);
   for (const { selector } of told.thresholds) expect(await report.textContent()).toContain(selector);
-  expect(await stand()).toBe('run over');
+  expect(await status()).toBe('run over');
   expect(await page.getByRole('contentinfo').textContent()).toMatch(/· (swarm|run) \w+ · run over ·/);
-  const said = await text();
-  for (const not of ['ended without a run', ...OF_MANY]) expect(said).not.toContain(not);
+  const pageText = await text();
+  for (const not of ['ended without a run', ...MULTI_MACHINE_TEXTS]) expect(pageText).not.toContain(not);
 }
 
 describe.skipIf(need.isMissing)(need.title('the page matches the run folder'), () => {
   beforeAll(async () => {
-    kit = await createSwarmKit();
+    kit = await createSwarmHarness();
     const path = kit.scenario('older', { holdS: 1 });
     await kit.run('run', path, '-n', '1', '--quiet');
     const told = summary();
@@ -85,7 +85,7 @@ describe.skipIf(need.isMissing)(need.title('the page matches the run folder'), (
     'before a start: shows the previous run',
     async () => {
       await page.getByRole('tab', { name: 'Scoreboard' }).click();
-      await tellsReport();
+      await expectReport();
     },
     PATIENCE_MS,
   );
@@ -95,11 +95,11 @@ describe.skipIf(need.isMissing)(need.title('the page matches the run folder'), (
     async () => {
       await start('mine');
       let looks = 0;
-      for (; (await stand()) === 'forming'; looks++) {
-        const said = await text();
-        for (const old of ['The run is over', 'Load delivered', older.run.runId]) expect(said).not.toContain(old);
+      for (; (await status()) === 'forming'; looks++) {
+        const pageText = await text();
+        for (const old of ['The run is over', 'Load delivered', older.run.runId]) expect(pageText).not.toContain(old);
         const charts = await page.locator('.chart').count();
-        if ((await stand()) === 'forming') expect(charts).toBe(0);
+        if ((await status()) === 'forming') expect(charts).toBe(0);
       }
       expect(looks).toBeGreaterThan(3);
       expect(summary()).toBe(null);
@@ -111,12 +111,12 @@ describe.skipIf(need.isMissing)(need.title('the page matches the run folder'), (
     'running: shows the run ID, scenario and nodes',
     async () => {
       await page.locator('.overview .chip', { hasText: 'running' }).waitFor();
-      expect(await stand()).toBe('live');
+      expect(await status()).toBe('live');
       expect(await page.locator('.overview .scenario').textContent()).toBe(`mine · run ${runId()}`);
       const nodes = await page.getByRole('table', { name: 'Nodes', exact: true }).locator('tbody th').allTextContents();
       expect(nodes.sort()).toEqual(readdirSync(join(kit.runFolder(), 'nodes')).sort());
-      const said = await text();
-      for (const not of ['The run is over', ...OF_MANY]) expect(said).not.toContain(not);
+      const pageText = await text();
+      for (const not of ['The run is over', ...MULTI_MACHINE_TEXTS]) expect(pageText).not.toContain(not);
       expect(existsSync(join(kit.runFolder(), 'summary.json'))).toBe(false);
     },
     PATIENCE_MS,
@@ -127,7 +127,7 @@ describe.skipIf(need.isMissing)(need.title('the page matches the run folder'), (
     async () => {
       await page.getByText('The run is over:').waitFor();
       await until('the console has detected the end', async () => (await text()).includes('Its nodes have exited'), PATIENCE_MS);
-      await tellsReport();
+      await expectReport();
       expect(await page.getByRole('table', { name: 'Groups' }).count()).toBe(0);
       await page.getByText('Last live view').click();
       await page.getByRole('table', { name: 'Groups' }).waitFor();
@@ -139,7 +139,7 @@ describe.skipIf(need.isMissing)(need.title('the page matches the run folder'), (
     'reloaded: shows the same report',
     async () => {
       await page.reload();
-      await tellsReport();
+      await expectReport();
     },
     PATIENCE_MS,
   );
@@ -158,9 +158,9 @@ describe.skipIf(need.isMissing)(need.title('the page matches the run folder'), (
         async () => (await text()).includes(`measured by ${summary()?.run.madeAloneBy} only`),
         PATIENCE_MS,
       );
-      await tellsReport();
+      await expectReport();
       await page.reload();
-      await tellsReport();
+      await expectReport();
     },
     PATIENCE_MS,
   );
@@ -173,17 +173,17 @@ describe.skipIf(need.isMissing)(need.title('the page matches the run folder'), (
       await until('windows were recorded', () => statSync(join(kit.runFolder(), 'windows.bin')).size > 5000, PATIENCE_MS);
       for (const name of readdirSync(join(kit.runFolder(), 'nodes')))
         process.kill(kit.pidOf(join(kit.runFolder(), 'nodes', name)), 'SIGKILL');
-      const tellsLoss = async (): Promise<void> => {
+      const expectLoss = async (): Promise<void> => {
         const report = page.getByRole('article', { name: `Report of run ${runId()}` });
         await report.getByText('the coordinator was lost').first().waitFor();
         await report.getByRole('table', { name: 'Requests' }).waitFor();
       };
-      await tellsLoss();
-      expect(await stand()).toBe('run over');
+      await expectLoss();
+      expect(await status()).toBe('run over');
       const later = kit.start('console', '--listen', '127.0.0.1:0');
       await until('the link is printed', () => later.out().includes('\n'), PATIENCE_MS);
       await page.goto(later.out().split('\n')[0] ?? '');
-      await tellsLoss();
+      await expectLoss();
     },
     PATIENCE_MS,
   );

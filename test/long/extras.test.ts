@@ -9,19 +9,19 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { long, needs } from '../support/parts.ts';
-import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm-kit.ts';
 import { expectPassed } from '../support/verdicts.ts';
 
 const need = needs('git', 'curl');
 const probe = fileURLToPath(new URL('../../node/endpoints/examples/probe.sh', import.meta.url));
-let kit: SwarmKit;
+let kit: SwarmHarness;
 let build: string;
 const at = (...names: string[]): string => join(kit.folder, ...names);
 const git = (...words: string[]): void =>
   void execFileSync('git', ['-C', build, '-c', 'user.name=t', '-c', 'user.email=t@localhost', ...words]);
 
 beforeAll(async () => {
-  kit = await createSwarmKit();
+  kit = await createSwarmHarness();
   build = at('build');
   mkdirSync(join(build, 'bin'), { recursive: true });
   copyFileSync(probe, join(build, 'bin', 'probe.sh'));
@@ -47,7 +47,7 @@ thresholds:
 }, PATIENCE_MS);
 afterAll(() => kit.close());
 
-const passed = ({ code, out, err }: Awaited<ReturnType<SwarmKit['run']>>): void => {
+const passed = ({ code, out, err }: Awaited<ReturnType<SwarmHarness['run']>>): void => {
   expectPassed(code, out(), err());
   const summary = JSON.parse(out()) as Summary;
   expect(summary).toMatchObject({ load: { total: { started: 2, failed: 0 } } });

@@ -5,12 +5,12 @@ import { existsSync, mkdirSync, mkdtempSync, rmdirSync, rmSync, writeFileSync } 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { openHostHands } from '../../node/commands/parts/host-hands.ts';
-import type { Hands } from '../../node/goblin/hands.ts';
+import { openHostFaultExecutor } from '../../node/commands/parts/host-hands.ts';
+import type { FaultExecutor } from '../../node/goblin/hands.ts';
 import { isWritable } from '../../node/scout/cgroups.ts';
-import { findProcesses, maybeSignal, softFileLimitOf, textOf } from '../../node/scout/processes.ts';
+import { findProcesses, readTextOrEmpty, softFileLimitOf, trySignal } from '../../node/scout/processes.ts';
 import { cpuSecondsOf } from '../../tools/bench-kit.ts';
-import { faultOf, play, scoutFileOf } from '../support/fault-lab.ts';
+import { faultOf, inject, scoutFileOf } from '../support/fault-lab.ts';
 import { needFor } from '../support/parts.ts';
 import { until } from '../support/until.ts';
 
@@ -22,8 +22,8 @@ const need = needFor(isWritable(join(memory, '../cgroup.procs')) ? '' : 'cgroups
 describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
   let folder: string;
   let shell: ChildProcessWithoutNullStreams;
-  let hands: Hands;
-  const members = (): number[] => textOf(join(cpu, 'cgroup.procs')).split('\n').filter(Boolean).map(Number);
+  let hands: FaultExecutor;
+  const members = (): number[] => readTextOrEmpty(join(cpu, 'cgroup.procs')).split('\n').filter(Boolean).map(Number);
 
   beforeAll(() => {
     folder = mkdtempSync(join(tmpdir(), 'quilt-effects-'));
@@ -37,11 +37,11 @@ describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
     if (existsSync(swap)) writeFileSync(swap, '0');
     writeFileSync(join(folder, 'systemctl'), '#!/bin/sh\necho $2 >> "$0.log"', { mode: 0o755 });
     vi.stubEnv('PATH', `${folder}:${process.env.PATH}`);
-    hands = openHostHands(scoutFileOf({ processes: { mixer: { unit } }, allow: { faults: 'all', processes: 'all' } }), folder);
+    hands = openHostFaultExecutor(scoutFileOf({ processes: { mixer: { unit } }, allow: { faults: 'all', processes: 'all' } }), folder);
   });
   afterAll(async () => {
     await hands.close();
-    for (const each of findProcesses({ unit })) maybeSignal(each, 'SIGKILL');
+    for (const each of findProcesses({ unit })) trySignal(each, 'SIGKILL');
     await until('it is empty', () => members().length === 0);
     for (const cgroup of new Set([cpu, memory])) rmdirSync(cgroup);
     rmSync(folder, { recursive: true });
@@ -49,7 +49,7 @@ describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
   });
 
   it('a CPU hog uses CPU time', async () => {
-    const playing = play(hands, faultOf('cpu-hog', { cores: 2, within: 'mixer' }));
+    const playing = inject(hands, faultOf('cpu-hog', { cores: 2, within: 'mixer' }));
     await playing.first;
     const hog = members().find((pid) => pid !== shell.pid)!;
     const before = cpuSecondsOf(hog);
@@ -59,14 +59,14 @@ describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
   });
 
   it('a leak beyond the limit is killed, and the service is not', async () => {
-    const { last } = play(hands, faultOf('memory-leak', { size: '80MB', over: '300ms', within: 'mixer' }));
+    const { last } = inject(hands, faultOf('memory-leak', { size: '80MB', over: '300ms', within: 'mixer' }));
     expect(await last).toEqual({ is: 'healed', why: expect.stringContaining('the OOM killer') });
     expect(members()).toEqual([shell.pid]);
   });
 
   it('a child that inherited the descriptor limit is healed too', async () => {
     const before = softFileLimitOf(shell.pid!);
-    const playing = play(hands, faultOf('descriptors', { process: 'mixer', leave: 2 }));
+    const playing = inject(hands, faultOf('descriptors', { process: 'mixer', leave: 2 }));
     await playing.first;
     shell.stdin.write('sleep 200\n');
     await until('it has a child', () => members().length === 2);
@@ -76,7 +76,7 @@ describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
   });
 
   it('a restart goes through systemctl', async () => {
-    expect(await play(hands, faultOf('restart', 'mixer', 10)).last).toEqual({ is: 'healed' });
-    expect(textOf(join(folder, 'systemctl.log'))).toBe('is-active\nshow\nstop\nreset-failed\nstart\nis-active\nis-active\n');
+    expect(await inject(hands, faultOf('restart', 'mixer', 10)).last).toEqual({ is: 'healed' });
+    expect(readTextOrEmpty(join(folder, 'systemctl.log'))).toBe('is-active\nshow\nstop\nreset-failed\nstart\nis-active\nis-active\n');
   });
 });

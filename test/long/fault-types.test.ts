@@ -6,9 +6,9 @@ import { execFile, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { lookAtHost } from '../../node/commands/parts/host-hands.ts';
+import { inspectHost } from '../../node/commands/parts/host-hands.ts';
 import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
-import type { Staged } from '../support/fault-stage.ts';
+import type { FaultSandboxResult } from '../support/fault-stage.ts';
 import { needsCapability } from '../support/parts.ts';
 
 const OWN = ['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child'];
@@ -30,10 +30,10 @@ for (const type of (await loadFaultTypes()).values()) {
   if (type.actor !== 'scout') continue;
   it(`${type.type} is applied, and leaves nothing behind`, async ({ skip }) => {
     skip(need.isMissing, need.reason);
-    const lack = await type.lacks(lookAtHost(), type.options.parse(type.example));
+    const lack = await type.missingPrerequisite(inspectHost(), type.options.parse(type.example));
     skip(lack !== null, lack ?? '');
     const { stdout } = await promisify(execFile)('unshare', [...OWN, process.execPath, STAGE, type.type, `/quilt-test-${process.pid}`]);
-    const { outcomes, before, during, after, journal }: Staged = JSON.parse(stdout);
+    const { outcomes, before, during, after, journal }: FaultSandboxResult = JSON.parse(stdout);
     expect(outcomes, JSON.stringify(outcomes)).toMatchObject([{ is: 'applied' }, { is: 'healed' }]);
     expect(before).not.toMatchObject(during);
     expect(during).toMatchObject(SHOWS[type.type] ?? {});

@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { startTarget } from '../../tools/target/target.ts';
 import { type AsteriskInit, NUMBERS, needsAsterisk, startAsterisk } from '../support/peers/asterisk.ts';
 import { freePort, isTcpPortListening } from '../support/peers/ports.ts';
-import { counterOf, rateOf, startLab, trendOf } from '../support/worker-lab.ts';
+import { counterOf, rateOf, startWorkerHarness, trendOf } from '../support/worker-lab.ts';
 
 const BOTH = [true, false];
 const OURS = BOTH.flatMap((fastConnect) => BOTH.flatMap((tunnelling) => BOTH.map((earlyH245) => ({ fastConnect, tunnelling, earlyH245 }))));
@@ -25,7 +25,7 @@ async function run(server: string, behaviors: readonly object[]) {
   const load = { endpoints: 1, shape: [{ step: 1, for: '30s' }] };
   const common = { server, media: { dtmf: 'h245', firstPacketWithin: '20s' }, do: [{ talk: '3s' }, LEAVE] };
   const groups = Object.fromEntries(behaviors.map((own, index) => [`g${index}`, { type: 'h323', load, behavior: { ...common, ...own } }]));
-  const lab = await startLab({ scenario: JSON.stringify({ name: 'asterisk', groups }), targets: ['127.0.0.1:*'] });
+  const lab = await startWorkerHarness({ scenario: JSON.stringify({ name: 'asterisk', groups }), targets: ['127.0.0.1:*'] });
   onTestFinished(() => lab.close());
   // A callee stays to wait for the next call, so the run is not awaited.
   void lab.runAll();

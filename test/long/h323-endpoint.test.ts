@@ -3,7 +3,7 @@
 
 import { expect, it, onTestFinished } from 'vitest';
 import { startTarget } from '../../tools/target/target.ts';
-import { counterOf, startLab, trendOf } from '../support/worker-lab.ts';
+import { counterOf, startWorkerHarness, trendOf } from '../support/worker-lab.ts';
 
 const LEAVE = { leave: true };
 const group = (behavior: object, shape: object[] = [{ step: 1, for: '20s' }]) => ({
@@ -19,7 +19,7 @@ async function serve(settings: Parameters<typeof startTarget>[0] = {}) {
 }
 
 async function run(groups: object) {
-  const lab = await startLab({ scenario: JSON.stringify({ name: 'rooms', groups }), targets: ['127.0.0.1:*'] });
+  const lab = await startWorkerHarness({ scenario: JSON.stringify({ name: 'rooms', groups }), targets: ['127.0.0.1:*'] });
   onTestFinished(() => lab.close());
   await lab.runAll();
   return {

@@ -13,13 +13,13 @@ import { MultimediaSystemControlMessage, OpenLogicalChannel } from '../../node/w
 import { LogicalChannelNumber } from '../../node/wire/h323/h245-common.ts';
 import { Q931_TYPE } from '../../node/wire/h323/q931.ts';
 import { RasMessage } from '../../node/wire/h323/ras.ts';
-import { commonFields } from '../../node/wire/h323/ras-messages.ts';
-import { chosen, encodePer } from '../../node/wire/per/codec.ts';
-import type { Type } from '../../node/wire/per/schema.ts';
-import { deliver, Side } from '../support/h245-side.ts';
-import { CALLEE, StackLab, UNINVITED } from '../support/h323-stack-lab.ts';
-import { oneOf, type Path, pathsOf, randomValue } from '../support/per-values.ts';
-import { BARRED_PORT, guid, HOST, RAS_PORT, RasLab } from '../support/ras-lab.ts';
+import { rasCommonFields } from '../../node/wire/h323/ras-messages.ts';
+import { choiceName, encodePer } from '../../node/wire/per/codec.ts';
+import type { AsnType } from '../../node/wire/per/schema.ts';
+import { deliver, H245Side } from '../support/h245-side.ts';
+import { CALLEE, DISALLOWED_ADDRESS, H323StackHarness } from '../support/h323-stack-lab.ts';
+import { type FieldPath, oneOf, pathsOf, randomValue } from '../support/per-values.ts';
+import { DISALLOWED_PORT, guid, HOST, RAS_PORT, RasHarness } from '../support/ras-lab.ts';
 
 const SEEDS = Array.from({ length: 600 }, (_, seed) => seed);
 const STEPS = 40;
@@ -34,15 +34,20 @@ const CODEC_PATHS = [
 ];
 
 /** `fitting` returns plausible values for a field, one of which is usually chosen. */
-function draw<Value>(rng: Rng, type: Type<Value>, fitting: (name: string, type: Type) => readonly unknown[], path: Path = []): Value {
-  const given = (name: string, member: Type): unknown => {
+function draw<Value>(
+  rng: Rng,
+  type: AsnType<Value>,
+  fitting: (name: string, type: AsnType) => readonly unknown[],
+  path: FieldPath = [],
+): Value {
+  const given = (name: string, member: AsnType): unknown => {
     const values = rng.below(8) === 0 ? [] : fitting(name, member);
     return values.length > 0 ? oneOf(rng, values) : undefined;
   };
   return randomValue(type, { rng, given }, path) as Value;
 }
 
-function fitsControl(name: string, { shape }: Type): readonly unknown[] {
+function fitsControl(name: string, { shape }: AsnType): readonly unknown[] {
   if (shape === LogicalChannelNumber.shape) return [1, 2, 101, 102, 1101, 2101];
   if (name === 'sequenceNumber' || name === 'subMessageIdentifier') return [1, 2, 3, 4, 5];
   if (name === 'messageIdentifier') return [{ standard: OIDS.h239Message }];
@@ -53,7 +58,7 @@ function fitsControl(name: string, { shape }: Type): readonly unknown[] {
 
 function channelOf(rng: Rng): OpenLogicalChannel {
   const forward = 'forwardLogicalChannelParameters';
-  const along = (...path: Path) => draw(rng, OpenLogicalChannel, fitsControl, [forward, ...path]);
+  const along = (...path: FieldPath) => draw(rng, OpenLogicalChannel, fitsControl, [forward, ...path]);
   const pdu = along('multiplexParameters', 'h2250LogicalChannelParameters', oneOf(rng, ['mediaChannel', 'mediaControlChannel']));
   const half = { ...pdu[forward], dataType: along('dataType', ...oneOf(rng, CODEC_PATHS))[forward].dataType };
   if (rng.below(2) === 0) return { ...pdu, [forward]: half };
@@ -71,7 +76,7 @@ function controlOf(rng: Rng): Uint8Array {
 it.each(SEEDS)('an H.245 session ends at most once, and never waits forever (seed %i)', (seed) => {
   const rng = createRng(seed);
   const init = { audio: ['G7221', 'opus', 'PCMA'], video: ['H264', 'H263'], content: ['H264', 'H263'], random: rng.float };
-  const [side, other] = [new Side(init), new Side(init)];
+  const [side, other] = [new H245Side(init), new H245Side(init)];
   side.control[oneOf(rng, ['answerFast', 'takeFast'] as const)](offersOf(rng));
   deliver(side.begin(), other.begin(), rng, rng.below(20));
   for (let step = 0; step < STEPS; step++) {
@@ -87,55 +92,55 @@ it.each(SEEDS)('an H.245 session ends at most once, and never waits forever (see
 
 it.each(SEEDS)('a call reports its end last and once, and dials no unadmitted address (seed %i)', async (seed) => {
   const rng = createRng(seed);
-  const lab = new StackLab();
+  const lab = new H323StackHarness();
   const words = () => ['fast', 'tunnel', 'early'].filter(() => rng.below(3) > 0).join(' ');
-  const fitting = (name: string, { shape }: Type): readonly unknown[] => {
+  const fitting = (name: string, { shape }: AsnType): readonly unknown[] => {
     if (name === 'fastStart') return [offersOf(rng)];
     if (name === 'h245Control' || name === 'parallelH245Control') return [[controlOf(rng), controlOf(rng)]];
-    return shape === TransportAddress.shape ? [{ ...CALLEE, port: 40_001 }, UNINVITED].map(toTransport) : [];
+    return shape === TransportAddress.shape ? [{ ...CALLEE, port: 40_001 }, DISALLOWED_ADDRESS].map(toTransport) : [];
   };
   lab.edit(
-    (pdu) => rng.below(4) === 0 && Object.assign(pdu, draw(rng, H323UuPdu, fitting, ['h323MessageBody', chosen(pdu.h323MessageBody)])),
+    (pdu) => rng.below(4) === 0 && Object.assign(pdu, draw(rng, H323UuPdu, fitting, ['h323MessageBody', choiceName(pdu.h323MessageBody)])),
   );
   await lab.callee(words(), (call) => call[oneOf(rng, ['ring', 'answer'] as const)]());
   const sides = [await lab.call(words()), ...lab.incoming];
   for (let step = 0; step < STEPS / 4; step++) {
-    lab.say({ type: oneOf(rng, Object.values(Q931_TYPE)), pdu: draw(rng, H323UuPdu, fitting) });
+    lab.sendFromCallee({ type: oneOf(rng, Object.values(Q931_TYPE)), pdu: draw(rng, H323UuPdu, fitting) });
     oneOf(rng, sides).call[oneOf(rng, ACTIONS)](rng.below(2) === 0);
-    await lab.clock.turn(oneOf(rng, [1, 5, 4000]));
+    await lab.clock.advance(oneOf(rng, [1, 5, 4000]));
   }
   sides[0]?.call.hangUp();
-  await lab.clock.turn(6000);
+  await lab.clock.advance(6000);
   await lab.close();
   for (const { events } of sides) expect(events.filter(({ kind }) => kind === 'ended' || kind === 'failed')).toEqual([events.at(-1)]);
-  expect(lab.tcp.dialled).not.toContainEqual(UNINVITED);
+  expect(lab.tcp.dialed).not.toContainEqual(DISALLOWED_ADDRESS);
 });
 
 it.each(SEEDS)('a registration sends to no unadmitted address, and leaks no call (seed %i)', async (seed) => {
   const rng = createRng(seed);
-  const lab = new RasLab();
+  const lab = new RasHarness();
   const barred: Uint8Array[] = [];
-  await lab.network.open({ host: HOST, port: BARRED_PORT, onPacket: (bytes) => barred.push(bytes) });
+  await lab.network.open({ host: HOST, port: DISALLOWED_PORT, onPacket: (bytes) => barred.push(bytes) });
   const auth = oneOf(rng, [null, { user: 'ann', password: 'secret' }]);
   const { client, hear, call } = await lab.terminal('ann', { auth, isDiscovering: rng.below(2) === 0 });
   const calls = [await call('room')];
   for (let step = 0; step < STEPS; step++) {
-    const last = lab.packets.findLast(({ message }) => /^(?!info|location).*Request$/.test(chosen(message)))!.message;
-    const fitting = (name: string, { shape }: Type): readonly unknown[] => {
-      if (name === 'requestSeqNum') return [commonFields(last).requestSeqNum];
+    const last = lab.packets.findLast(({ message }) => /^(?!info|location).*Request$/.test(choiceName(message)))!.message;
+    const fitting = (name: string, { shape }: AsnType): readonly unknown[] => {
+      if (name === 'requestSeqNum') return [rasCommonFields(last).requestSeqNum];
       if (name === 'guid') return [guid(calls.length)];
-      return shape === TransportAddress.shape ? [RAS_PORT, RAS_PORT, BARRED_PORT].map((port) => toTransport({ host: HOST, port })) : [];
+      return shape === TransportAddress.shape ? [RAS_PORT, RAS_PORT, DISALLOWED_PORT].map((port) => toTransport({ host: HOST, port })) : [];
     };
-    const answers = ['Confirm', 'Confirm', 'Reject'].map((ending) => [chosen(last).replace('Request', ending)]);
+    const answers = ['Confirm', 'Confirm', 'Reject'].map((ending) => [choiceName(last).replace('Request', ending)]);
     await hear(draw(rng, RasMessage, fitting, oneOf(rng, [...answers, [], []])));
     const action = rng.below(8);
     if (action === 0) client.refresh();
     else if (action === 1) calls.push(await call('room', { direction: oneOf(rng, ['in', 'out'] as const) }));
     else if (action === 2) oneOf(rng, calls).admission.requestBandwidth(1e6);
-    else if (action === 3) await lab.clock.turn(2000);
+    else if (action === 3) await lab.clock.advance(2000);
   }
   for (const { admission } of calls) admission.disengage();
   client.unregister();
-  await lab.clock.turn(200_000);
+  await lab.clock.advance(200_000);
   expect([client.state(), ...client.admissions, ...barred]).toEqual(['unregistered']);
 });

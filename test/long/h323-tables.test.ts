@@ -15,10 +15,10 @@ import { encodeQ931, Q931_TYPE } from '../../node/wire/h323/q931.ts';
 import { LAYER_1, TRANSFER } from '../../node/wire/h323/q931-elements.ts';
 import { RasMessage } from '../../node/wire/h323/ras.ts';
 import { encodePer } from '../../node/wire/per/codec.ts';
-import { type Bits, choice, integer, sequence, type Type, UNSUPPORTED } from '../../node/wire/per/schema.ts';
-import { classic, concat, hex, u16 } from '../support/captures.ts';
+import { type AsnType, type BitString, choice, integer, sequence, UNSUPPORTED } from '../../node/wire/per/schema.ts';
+import { buildPcap, concat, hex, u16 } from '../support/captures.ts';
 import { needs } from '../support/parts.ts';
-import { type Draw, membersOf, pathsOf, randomValue } from '../support/per-values.ts';
+import { membersOf, pathsOf, type RandomValueOptions, randomValue } from '../support/per-values.ts';
 
 const tshark = needs('tshark');
 const folder = mkdtempSync(join(tmpdir(), 'quilt-tables-'));
@@ -29,7 +29,7 @@ function dissect(dissector: string, messages: readonly Uint8Array[], ...flags: s
   const head = concat(u16(12), u16(8), Buffer.from(dissector.padEnd(8, '\0')), new Uint8Array(4));
   const frames = messages.map((bytes, seconds) => ({ seconds, fraction: 0, bytes: concat(head, bytes) }));
   const file = join(folder, 'messages.pcap');
-  writeFileSync(file, classic(frames, { linkType: 252 }));
+  writeFileSync(file, buildPcap(frames, { linkType: 252 }));
   const answer = spawnSync('tshark', ['-n', '-r', file, ...flags], {
     env: { ...process.env, TZ: 'UTC' },
     encoding: 'utf8',
@@ -86,7 +86,7 @@ const isOwn = ({ label }: Field): boolean => label !== 'PDU Type' && label !== '
 const END = ': the comparison ends here';
 
 /** Describes the first difference between tshark's `field` and `value`. */
-function difference(type: Type, value: unknown, field: Field): string | undefined {
+function difference(type: AsnType, value: unknown, field: Field): string | undefined {
   if (type === Signed) return END;
   if (type.shape === TimeStamp.shape) return Date.parse(field.show) === Number(value) * 1000 ? undefined : `: is read as ${field.show}`;
   const { shape } = type;
@@ -107,7 +107,7 @@ function difference(type: Type, value: unknown, field: Field): string | undefine
     case 'octets':
       return unlessShown(hexOf(value as Uint8Array), field.bytes, shownBytes);
     case 'bits':
-      return unlessShown(hexOf((value as Bits).bytes), shownBytes);
+      return unlessShown(hexOf((value as BitString).bytes), shownBytes);
     case 'list': {
       const items = value as unknown[];
       const found = children.slice(0, items.length).map((child, index) => difference(shape.item, items[index], child));
@@ -119,7 +119,7 @@ function difference(type: Type, value: unknown, field: Field): string | undefine
     case 'choice': {
       const fields = value as Record<string, unknown>;
       // tshark omits an empty bit string.
-      const members = membersOf(shape).filter(([name]) => name in fields && (fields[name] as Bits | null)?.bitCount !== 0);
+      const members = membersOf(shape).filter(([name]) => name in fields && (fields[name] as BitString | null)?.bitCount !== 0);
       for (const [index, [name, member]] of members.entries()) {
         const child = children[index];
         if (child === undefined || (plain(child.label) !== plain(name) && child.label !== RENAMED[name]))
@@ -135,7 +135,7 @@ function difference(type: Type, value: unknown, field: Field): string | undefine
   }
 }
 
-const draw: Draw = {
+const draw: RandomValueOptions = {
   rng: createRng(691),
   allows: (name, type) => type.shape.kind !== 'opaque' && type !== Signed && name !== 'cryptoSignedToken',
   // tshark decodes these fields, although our tables treat them as plain bytes.
@@ -150,7 +150,7 @@ const draw: Draw = {
 
 const VALUES_PER_PATH = 4;
 
-function differences(dissector: string, type: Type): string[] {
+function differences(dissector: string, type: AsnType): string[] {
   const values = pathsOf(type).flatMap((path) => Array.from({ length: VALUES_PER_PATH }, () => randomValue(type, draw, path)));
   const messages = values.map((value) => encodePer(type, value));
   const packets = dissect(dissector, messages, '-T', 'pdml').split('<packet>').slice(1);

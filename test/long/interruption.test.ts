@@ -7,9 +7,9 @@ import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { type Notice, type NoticeVendor, watchNotices } from '../../node/adapters/interruption-notice.ts';
+import { type InterruptionNotice, type NoticeProvider, watchInterruptionNotices } from '../../node/adapters/interruption-notice.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 import { expectPassed } from '../support/verdicts.ts';
 
@@ -46,11 +46,11 @@ afterEach(() => {
 });
 
 const NOW = Date.UTC(2027, 0, 15, 8, 0, 0);
-function watch(vendor: NoticeVendor, environment: Readonly<Record<string, string>>) {
-  const notices: Notice[] = [];
+function watch(provider: NoticeProvider, environment: Readonly<Record<string, string>>) {
+  const notices: InterruptionNotice[] = [];
   const turns: (() => void)[] = [];
-  const stop = watchNotices({
-    vendor,
+  const stop = watchInterruptionNotices({
+    provider,
     environment: (name) => environment[name],
     wallNowMs: () => NOW,
     after(_ms, callback) {
@@ -68,13 +68,13 @@ function watch(vendor: NoticeVendor, environment: Readonly<Record<string, string
 }
 
 describe('a notice', () => {
-  it.each<[NoticeVendor, string, Notice]>([
+  it.each<[NoticeProvider, string, InterruptionNotice]>([
     [
       'aws',
       '{"action": "terminate", "time": "2027-01-15T08:01:50Z"}',
-      { reason: 'AWS is reclaiming this spot instance (terminate)', leftMs: 110_000 },
+      { reason: 'AWS is reclaiming this spot instance (terminate)', remainingMs: 110_000 },
     ],
-    ['gce', 'TRUE', { reason: 'Google is reclaiming this spot instance', leftMs: 30_000 }],
+    ['gce', 'TRUE', { reason: 'Google is reclaiming this spot instance', remainingMs: 30_000 }],
   ])('from %s is reported once', async (vendor, text, notice) => {
     const watched = watch(vendor, { AWS_EC2_METADATA_SERVICE_ENDPOINT: service.url, GCE_METADATA_HOST: service.host });
     await watched.again();
@@ -88,7 +88,7 @@ describe('a notice', () => {
     expect(watched.turns).toEqual([]);
   });
 
-  it.each<NoticeVendor>(['aws', 'gce'])('is not reported when the %s service fails or is unreachable', async (vendor) => {
+  it.each<NoticeProvider>(['aws', 'gce'])('is not reported when the %s service fails or is unreachable', async (vendor) => {
     service.isBroken = true;
     const broken = watch(vendor, { AWS_EC2_METADATA_SERVICE_ENDPOINT: service.url, GCE_METADATA_HOST: service.host });
     await broken.again();
@@ -102,9 +102,9 @@ describe('a notice', () => {
 });
 
 describe('a run', () => {
-  let kit: SwarmKit;
+  let kit: SwarmHarness;
   beforeAll(async () => {
-    kit = await createSwarmKit();
+    kit = await createSwarmHarness();
   }, PATIENCE_MS);
   afterAll(() => kit.close());
 

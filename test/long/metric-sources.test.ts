@@ -2,23 +2,23 @@
 // `doctor` does not install atop or the exporter, because their Debian packages start services.
 
 import { expect, it } from 'vitest';
-import type { SourceReading } from '../../node/report/analysis/types.ts';
+import type { MetricSourceData } from '../../node/report/analysis/types.ts';
 import type { RunSummary } from '../../node/report/summary-types.ts';
-import { needsOwnNetwork, runInOwnNetwork } from '../support/own-network.ts';
+import { needsNetworkNamespace, runInNetworkNamespace } from '../support/own-network.ts';
 import { needFor } from '../support/parts.ts';
 import { declarePrograms } from '../support/program-gate.ts';
 import { scratchFolder } from '../support/source-lab.ts';
 
 interface Seen {
   readonly run: RunSummary;
-  readonly first: readonly [SourceReading, SourceReading, SourceReading];
-  readonly later: readonly SourceReading[];
+  readonly first: readonly [MetricSourceData, MetricSourceData, MetricSourceData];
+  readonly later: readonly MetricSourceData[];
 }
 
 const absent = declarePrograms('atop', 'prometheus', 'prometheus-node-exporter');
-const need = absent.length > 0 ? needFor(`it needs the Debian packages ${absent.join(', ')}`) : needsOwnNetwork();
+const need = absent.length > 0 ? needFor(`it needs the Debian packages ${absent.join(', ')}`) : needsNetworkNamespace();
 
-const valuesOf = ({ series }: SourceReading, name: string): number[] =>
+const valuesOf = ({ series }: MetricSourceData, name: string): number[] =>
   series.find((line) => line.name === name)?.values.filter((value) => value !== null) ?? [];
 const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
 
@@ -26,7 +26,10 @@ it.skipIf(need.isMissing)(
   need.title('atop and Prometheus agree, report their gaps, and their data is stored'),
   { timeout: 120_000 },
   async () => {
-    const { run, first, later } = await runInOwnNetwork<Seen>(new URL('../support/real-sources.ts', import.meta.url), scratchFolder());
+    const { run, first, later } = await runInNetworkNamespace<Seen>(
+      new URL('../support/real-sources.ts', import.meta.url),
+      scratchFolder(),
+    );
     const [prometheus, atop, cut] = first;
     const apart = (name: string): number => Math.abs(mean(valuesOf(prometheus, name)) - mean(valuesOf(atop, name)));
     expect(apart('host_cpu')).toBeLessThan(0.3);

@@ -4,17 +4,17 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { faultType as bandwidth } from '../../node/faults/bandwidth.ts';
 import { faultType as delay } from '../../node/faults/delay.ts';
 import { quantile } from '../../tools/bench-kit.ts';
-import { finds, type NetworkLab, needsNetworkLab, openNetworkLab, PORTS } from '../support/network-lab.ts';
+import { expectReachability, type NetworkHarness, needsNetworkHarness, openNetworkHarness, PORTS } from '../support/network-lab.ts';
 
-const need = needsNetworkLab();
-const expectNear = (measured: number, asked: number) =>
-  expect(Math.abs(measured / asked - 1), `${measured} for ${asked}`).toBeLessThan(0.05);
+const need = needsNetworkHarness();
+const expectNear = (measured: number, expected: number) =>
+  expect(Math.abs(measured / expected - 1), `${measured} for ${expected}`).toBeLessThan(0.05);
 
 describe.skipIf(need.isMissing)(need.title('queues'), () => {
-  let lab: NetworkLab;
+  let lab: NetworkHarness;
   beforeAll(async () => {
-    lab = await openNetworkLab();
-    await finds('open', lab.here, 'tcp', lab.there.address6, PORTS.sip);
+    lab = await openNetworkHarness();
+    await expectReachability('open', lab.here, 'tcp', lab.there.address6, PORTS.sip);
   });
   afterAll(() => lab.close());
 
@@ -32,7 +32,7 @@ describe.skipIf(need.isMissing)(need.title('queues'), () => {
 
   it('delay and jitter', async ({ skip }) => {
     const written = { by: '200ms', jitter: '100ms' };
-    const lack = await delay.lacks(lab.host, delay.options.parse(written));
+    const lack = await delay.missingPrerequisite(lab.host, delay.options.parse(written));
     if (lack !== null) skip(lack);
     await lab.during(delay, written, async () => {
       await lab.there.ask('arrivals');

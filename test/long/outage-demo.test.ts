@@ -9,11 +9,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { EXIT } from '../../node/base/errors.ts';
-import { needsNetworkLab } from '../support/network-lab.ts';
+import { needsNetworkHarness } from '../support/network-lab.ts';
 import { until } from '../support/until.ts';
 import { expectPassed, summaryIn } from '../support/verdicts.ts';
 
-const need = needsNetworkLab();
+const need = needsNetworkHarness();
 const script = fileURLToPath(new URL('../../tools/lab/outage/demo.ts', import.meta.url));
 
 function startDemo(environment: Record<string, string> = {}) {

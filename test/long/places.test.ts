@@ -5,12 +5,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { createSwarmKit, PATIENCE_MS, type Ran, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmHarness, PATIENCE_MS, type StartedCommand, type SwarmHarness } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmKit();
+  kit = await createSwarmHarness();
 }, PATIENCE_MS);
 afterEach(async () => {
   for (const line of kit.processes()) process.kill(Number(line.split(' ')[0]), 'SIGKILL');
@@ -42,7 +42,11 @@ interface Member {
 }
 
 /** Starts a seed with the scenario and its nodes, each in a folder named after it. */
-async function swarmOf(name: string, scenario: string, members: readonly Member[]): Promise<{ seed: Ran; nodes: Ran[] }> {
+async function swarmOf(
+  name: string,
+  scenario: string,
+  members: readonly Member[],
+): Promise<{ seed: StartedCommand; nodes: StartedCommand[] }> {
   const data = ['--data', join(kit.folder, `${name}-seed`), '--listen', '/ip4/127.0.0.1/tcp/0'];
   const seed = kit.start('seed', '--expect-nodes', String(members.length), '--scenario', scenario, '--json', ...data);
   await until('the ticket is printed', () => seed.out().includes('\n'), PATIENCE_MS);
@@ -55,7 +59,7 @@ async function swarmOf(name: string, scenario: string, members: readonly Member[
   return { seed, nodes };
 }
 
-const summaryOf = (seed: Ran): Summary => JSON.parse(seed.out().trim().split('\n').at(-1) ?? '') as Summary;
+const summaryOf = (seed: StartedCommand): Summary => JSON.parse(seed.out().trim().split('\n').at(-1) ?? '') as Summary;
 
 describe('regions and providers', () => {
   it('constrain groups, and the results of each breakdown add up to the total', { timeout: PATIENCE_MS * 2 }, async () => {

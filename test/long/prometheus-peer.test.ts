@@ -7,18 +7,18 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { needs } from '../support/parts.ts';
 import { type Prometheus, startPrometheus } from '../support/peers/prometheus.ts';
-import { createSwarmKit, nodeFolder, PATIENCE_MS, type SwarmKit, seedFolder } from '../support/swarm-kit.ts';
+import { createSwarmHarness, nodeFolder, PATIENCE_MS, type SwarmHarness, seedFolder } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 import { expectPassed } from '../support/verdicts.ts';
 
 const prometheus = needs('prometheus');
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 let peer: Prometheus;
 
 describe.skipIf(prometheus.isMissing)(prometheus.title('a real Prometheus'), () => {
   beforeAll(async () => {
-    [kit, peer] = await Promise.all([createSwarmKit(), startPrometheus()]);
+    [kit, peer] = await Promise.all([createSwarmHarness(), startPrometheus()]);
   }, PATIENCE_MS);
   afterAll(async () => {
     await peer.stop();

@@ -6,14 +6,14 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Summary, TimelineReport } from '../../node/report/summary-types.ts';
 import { bootId } from '../../node/scout/journal.ts';
-import { ALL, History } from '../../tools/console/page/src/history.ts';
+import { ALL_GROUPS_KEY, TimelineStore } from '../../tools/console/page/src/history.ts';
 import { hostCharts } from '../../tools/console/page/src/host-charts.ts';
-import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm-kit.ts';
 import { expectPassed } from '../support/verdicts.ts';
 
-let kit: SwarmKit;
+let kit: SwarmHarness;
 beforeAll(async () => {
-  kit = await createSwarmKit();
+  kit = await createSwarmHarness();
   kit.environment.QUILT_JOURNAL = join(kit.folder, 'journal');
   writeFileSync(join(kit.folder, 'scout.yaml'), 'labels: { host: one, role: media }');
 }, PATIENCE_MS);
@@ -26,9 +26,9 @@ it('collects metrics for thresholds and the summary, and exits with the run', { 
   const summary = JSON.parse(out()) as Summary;
   expect(summary.hosts).toContainEqual(expect.objectContaining({ host: 'one' }));
   const timeline = JSON.parse(readFileSync(join(kit.runFolder(), 'timeline.json'), 'utf8')) as TimelineReport;
-  const history = new History();
+  const history = new TimelineStore();
   history.apply({ type: 'timeline', isWhole: true, timeline, heat: [] });
-  expect(hostCharts(history, ALL).find(({ title }) => title === 'Memory')?.lines).toMatchObject([{ label: 'one' }]);
+  expect(hostCharts(history, ALL_GROUPS_KEY).find(({ title }) => title === 'Memory')?.lines).toMatchObject([{ label: 'one' }]);
   expect(readFileSync(join(kit.runFolder(), 'nodes', 'scout-1', 'output.log'), 'utf8')).toContain('monitoring only');
   expect(kit.processes()).toEqual([]);
 });

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { EXIT } from '../../node/base/errors.ts';
 import type { Sizing } from '../../node/report/size/types.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { createSwarmKit, PATIENCE_MS } from '../support/swarm-kit.ts';
+import { createSwarmHarness, PATIENCE_MS } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
 import { exitCodeFor, summaryIn } from '../support/verdicts.ts';
 
@@ -15,7 +15,7 @@ const SLOW = { timeout: 300_000 };
 const LOOPBACK = ['--listen', '/ip4/127.0.0.1/tcp/0'];
 
 async function startSearch(...flags: string[]) {
-  const kit = await createSwarmKit();
+  const kit = await createSwarmHarness();
   onTestFinished(() => kit.close());
   const search = '--expect-nodes 2 --from 8 --up-to 16 --hold 5s --json'.split(' ');
   const size = kit.start('size', kit.scenario('joined', { holdS: 1 }), ...search, ...LOOPBACK, ...flags);

@@ -6,10 +6,10 @@ import { generatorSize } from '../../node/commands/parts/size-machines.ts';
 import { prepareSearch, type SearchFlags } from '../../node/commands/parts/size-prepare.ts';
 import { levelAt } from '../../node/plan/shape.ts';
 import { sum } from '../../node/report/numbers.ts';
-import type { Step } from '../../node/report/size/types.ts';
+import type { SearchStep } from '../../node/report/size/types.ts';
 
 const extras: Extras = { folder: null, parts: [], close() {} };
-const steps = [{ load: 100, outcome: 'held', cpuCores: 0.5 } as Step];
+const steps = [{ load: 100, outcome: 'held', cpuCores: 0.5 } as SearchStep];
 const prepare = (name: string, flags: Partial<SearchFlags> = {}, nodes?: number) =>
   prepareSearch(
     `scenarios/${name}.yaml`,

@@ -8,17 +8,17 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm-kit.ts';
 import { until } from '../support/until.ts';
-import { needVendorLab, onRouter, openVendorLab, type Vendor, type VendorLab } from '../support/vendor-lab.ts';
+import { needsProviderNetworks, onRouter, openProviderNetworks, type ProviderNetworks, type TestProvider } from '../support/vendor-lab.ts';
 import { expectPassed, summaryIn } from '../support/verdicts.ts';
 
-const need = needVendorLab();
+const need = needsProviderNetworks();
 const PORT = 4001;
 const LOAD_NODES = 4;
 
 interface Machine {
-  readonly vendor: Vendor;
+  readonly vendor: TestProvider;
   readonly child: ChildProcess;
   readonly folder: string;
   out(): string;
@@ -26,13 +26,13 @@ interface Machine {
 }
 
 describe.skipIf(need.isMissing)(need.title('three providers'), () => {
-  let kit: SwarmKit;
-  let lab: VendorLab;
+  let kit: SwarmHarness;
+  let lab: ProviderNetworks;
   let machines: Machine[];
   let others: ChildProcess[];
   beforeAll(async () => {
-    kit = await createSwarmKit();
-    lab = openVendorLab();
+    kit = await createSwarmHarness();
+    lab = openProviderNetworks();
     machines = [];
     others = [];
   }, PATIENCE_MS);
@@ -45,7 +45,7 @@ describe.skipIf(need.isMissing)(need.title('three providers'), () => {
   });
 
   /** `ip netns exec` replaces itself with the program, so the child's PID is the program's. */
-  function start(name: string, vendor: Vendor, ...words: string[]): Machine {
+  function start(name: string, vendor: TestProvider, ...words: string[]): Machine {
     const folder = join(kit.folder, name);
     mkdirSync(folder, { recursive: true });
     const [program = '', ...before] = lab.inside(vendor);
@@ -60,7 +60,7 @@ describe.skipIf(need.isMissing)(need.title('three providers'), () => {
     return machine;
   }
 
-  const joinAt = (name: string, vendor: Vendor, ticket: string, ...flags: string[]): Machine => {
+  const joinAt = (name: string, vendor: TestProvider, ticket: string, ...flags: string[]): Machine => {
     const address = lab.addressOf(vendor);
     const reach = address === null ? ['--behind-nat'] : ['--listen', `/ip4/${address}/tcp/0`];
     return start(name, vendor, 'join', ticket, ...reach, '--cores', '1', '--workers', '1', ...flags);

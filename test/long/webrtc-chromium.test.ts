@@ -3,15 +3,15 @@
 // checked against the raw statistics.
 
 import { describe, expect, it } from 'vitest';
-import { needsChromiumInOwnNetwork, OWN_ADDRESS, runInOwnNetwork } from '../support/own-network.ts';
+import { NAMESPACE_ADDRESS, needsChromiumInNamespace, runInNetworkNamespace } from '../support/own-network.ts';
 import { needs } from '../support/parts.ts';
 import type { CallInit, CallResult } from '../support/peers/chromium-call.ts';
 import { CODECS } from '../support/pictures.ts';
 
-const need = needsChromiumInOwnNetwork();
+const need = needsChromiumInNamespace();
 const nft = needs('nft');
 const call = (init: CallInit): Promise<CallResult> =>
-  runInOwnNetwork(new URL('../support/peers/chromium-call.ts', import.meta.url), JSON.stringify(init));
+  runInNetworkNamespace(new URL('../support/peers/chromium-call.ts', import.meta.url), JSON.stringify(init));
 const between = (least: number, most = Number.POSITIVE_INFINITY): unknown =>
   expect.toSatisfy((value) => value >= least && value <= most, `${least} to ${most}`);
 
@@ -69,7 +69,7 @@ describe.skipIf(need.isMissing)(need.title('a call with Chromium'), { timeout: 1
 
   it('fails for a media address outside the targets, and reports the address', async () => {
     const { ours, troubles, strayCount } = await call({ codec: 'VP8', offerer: 'chromium', isLayered: false, isUnlisted: true });
-    expect(troubles).toEqual([expect.stringMatching(`^target-refused: .*${OWN_ADDRESS}`)]);
+    expect(troubles).toEqual([expect.stringMatching(`^target-refused: .*${NAMESPACE_ADDRESS}`)]);
     expect([ours.ice, strayCount]).toEqual([undefined, 0]);
   });
 });

@@ -5,16 +5,16 @@ import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
 import { wallNowMs } from '../../node/adapters/clock.ts';
 import { accessToken } from '../../node/endpoints/webrtc/signalling/livekit/token.ts';
-import { layCable } from '../../tools/lab/janus/cable.ts';
+import { createVethLink } from '../../tools/lab/janus/cable.ts';
 import { API, LivekitRoom } from '../support/livekit-room.ts';
-import { needsCable } from '../support/own-network.ts';
+import { needsVethPair } from '../support/own-network.ts';
 import { startDaemon, whenReady } from '../support/peers/daemon.ts';
-import { startCrowd } from '../support/webrtc-crowd.ts';
+import { startParticipants } from '../support/webrtc-crowd.ts';
 
-const need = needsCable();
+const need = needsVethPair();
 
 it.skipIf(need.isMissing)(need.title("interoperates with LiveKit's official client"), async () => {
-  const cable = await layCable();
+  const cable = await createVethLink();
   const room = new LivekitRoom(cable.ownHost, cable.host);
   await room.listen();
   onTestFinished(() => room.close());
@@ -29,15 +29,15 @@ it.skipIf(need.isMissing)(need.title("interoperates with LiveKit's official clie
   onTestFinished(real.stop);
   await whenReady(real, () => real.output().includes('publishes'), 20_000);
 
-  const crowd = await startCrowd({ livekit: { url: room.url, ...API, room: 'room' }, data: { rate: 5 }, ice: { trickle: true } });
-  await crowd.records('first_key_frame');
-  await crowd.records('data_rtt');
-  await crowd.records('req_duration:keep alive');
+  const crowd = await startParticipants({ livekit: { url: room.url, ...API, room: 'room' }, data: { rate: 5 }, ice: { trickle: true } });
+  await crowd.waitForSamples('first_key_frame');
+  await crowd.waitForSamples('data_rtt');
+  await crowd.waitForSamples('req_duration:keep alive');
   await expect.poll(real.output).toContain('sees people-0 in 720 lines');
   await expect.poll(real.output).toContain('hears people-0');
-  const saidBy = (identity: string) => new Set(room.guests.get(identity)?.requests.map((request) => request.case));
+  const saidBy = (identity: string) => new Set(room.participants.get(identity)?.requests.map((request) => request.case));
   expect(saidBy('people-0')).toEqual(saidBy('real'));
-  await crowd.leavesWell();
+  await crowd.leaveCleanly();
 });
 
 it('reports a track that is never offered while the other tracks arrive', async () => {
@@ -45,11 +45,11 @@ it('reports a track that is never offered while the other tracks arrive', async 
   await room.listen();
   onTestFinished(() => room.close());
   const livekit = { url: room.url, ...API, room: 'room' };
-  await startCrowd({ livekit, publish: 'audio' });
-  const viewer = await startCrowd({ livekit: { ...livekit, identity: 'b-${endpoint.id}' }, publish: 'viewer', timeout: '4s' });
-  await viewer.getsIn();
+  await startParticipants({ livekit, publish: 'audio' });
+  const viewer = await startParticipants({ livekit: { ...livekit, identity: 'b-${endpoint.id}' }, publish: 'viewer', timeout: '4s' });
+  await viewer.waitUntilJoined();
   const participants = [{ sid: 'PA_9', identity: 'other', tracks: [{ sid: 'TR_withheld' }] }];
-  room.guests.get('b-people-0')?.say({ case: 'update', value: { participants } });
+  room.participants.get('b-people-0')?.send({ case: 'update', value: { participants } });
   await expect
     .poll(() => viewer.failures, { timeout: 20_000 })
     .toEqual(['no-media: subscribed, but no offer of TR_withheld within 4000 ms']);

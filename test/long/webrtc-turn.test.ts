@@ -2,7 +2,7 @@
 // seconds, and that the loss of the server is detected.
 
 import { expect, it, onTestFinished } from 'vitest';
-import { connect, exchange, LinkLab } from '../support/link-lab.ts';
+import { connect, exchange, LinkHarness } from '../support/link-lab.ts';
 import { needs } from '../support/parts.ts';
 import { startCoturn, TURN_USER } from '../support/peers/coturn.ts';
 
@@ -10,7 +10,7 @@ const need = needs('turnserver');
 
 it.skipIf(need.isMissing)(need.title('relays are refreshed, and fail when the server stops'), { timeout: 90_000 }, async () => {
   const coturn = await startCoturn('--max-allocate-lifetime=6', '--channel-lifetime=6', '--permission-lifetime=6', '--stale-nonce=4');
-  const lab = new LinkLab();
+  const lab = new LinkHarness();
   onTestFinished(() => coturn.stop().then(() => lab.close()));
   const over = (transport: string) =>
     connect(lab, lab, {

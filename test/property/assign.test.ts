@@ -3,7 +3,7 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type Assignment, assign, emptyAssignment, place } from '../../node/core/assign.ts';
+import { type Assignment, assign, emptyAssignment, placeShards } from '../../node/core/assign.ts';
 import type { NodeId, RosterMember } from '../../node/core/messages.ts';
 import type { Plan, ShardId } from '../../node/plan/plan-types.ts';
 import { memberOf, plan, roster, SEED } from '../support/core-arbitraries.ts';
@@ -109,7 +109,7 @@ describe('place, when a node is lost', () => {
         const lost = nodes[pick % nodes.length]?.node ?? '';
         const rest = nodes.filter(({ node }) => node !== lost);
         const previous = assign(world, nodes);
-        const after = place({
+        const after = placeShards({
           plan: world,
           previous,
           nodes: rest,
@@ -133,10 +133,10 @@ describe('place, when a node is lost', () => {
     const first = assign(world, nodes);
     expect(first.owners[0]).toBe('a');
     const onA = new Set([0, 1].filter((id) => first.owners[id] === 'a'));
-    const second = place({ plan: world, previous: first, nodes: nodes.slice(1), movable: onA, onlyTo: null });
+    const second = placeShards({ plan: world, previous: first, nodes: nodes.slice(1), movable: onA, onlyTo: null });
     expect(second.unplaceable.map(({ shard }) => shard)).toEqual([0]);
     const onB = new Set([1].filter((id) => second.owners[id] === 'b'));
-    const third = place({ plan: world, previous: second, nodes: nodes.slice(2), movable: onB, onlyTo: null });
+    const third = placeShards({ plan: world, previous: second, nodes: nodes.slice(2), movable: onB, onlyTo: null });
     expect(third.unplaceable.map(({ shard }) => shard)).toEqual([0]);
   });
 });
@@ -146,7 +146,7 @@ describe('place, when nodes join', () => {
     const world = planOf([700, 600, 300].map((costMillicores, id) => shardOf(id, { costMillicores })));
     const nodes = [memberOf('a', 1000), memberOf('tiny', 10)];
     const previous: Assignment = { owners: [null, 'a', 'a'], epochs: [0, 1, 1], unplaceable: [{ shard: 0, reason: 'no room' }] };
-    const after = place({ plan: world, previous, nodes, movable: new Set([0, 1, 2]), onlyTo: new Set(['tiny']) });
+    const after = placeShards({ plan: world, previous, nodes, movable: new Set([0, 1, 2]), onlyTo: new Set(['tiny']) });
     expect(after.owners).toEqual([null, 'a', 'a']);
     expectSound(world, nodes, after);
   });
@@ -159,7 +159,7 @@ describe('place, when nodes join', () => {
         const previous = before.length === 0 ? emptyAssignment(world) : assign(world, before);
         const notStarted = (id: ShardId): boolean => world.shards[id]?.kind === 'endpoints' && (world.shards[id]?.startMs ?? 0) >= fromMs;
         const movable = ids(world, (id) => notStarted(id) || previous.owners[id] === null);
-        const after = place({ plan: world, previous, nodes, movable, onlyTo: joiners });
+        const after = placeShards({ plan: world, previous, nodes, movable, onlyTo: joiners });
         expectSound(world, nodes, after);
         for (const { id } of world.shards) {
           const from = previous.owners[id];

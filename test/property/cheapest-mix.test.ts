@@ -3,8 +3,16 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { brokenNeeds, cheapestMix, costOf, type MixNeed, type MixOffer, type MixPart, offersOf } from '../../bootstrap/cheapest-mix.ts';
-import { knownPrices } from '../../bootstrap/prices/table.ts';
+import {
+  buildMixOffers,
+  cheapestMix,
+  type MixOffer,
+  type MixPart,
+  type MixRequirements,
+  mixCostUsd,
+  unmetRequirements,
+} from '../../bootstrap/cheapest-mix.ts';
+import { bundledPriceTables } from '../../bootstrap/prices/table.ts';
 import { solveIntegerProgram } from '../../node/adapters/integer-program.ts';
 import { SEED } from '../support/core-arbitraries.ts';
 
@@ -25,7 +33,7 @@ const offer: fc.Arbitrary<MixOffer> = fc
     const [cloud, region] = place.split(':') as [string, string];
     return { ...rest, cloud, region, machineType: 'any' };
   });
-const need: fc.Arbitrary<MixNeed> = fc.record({
+const need: fc.Arbitrary<MixRequirements> = fc.record({
   cores: fc.nat(9),
   endpoints: fc.nat(6),
   areas: fc.array(
@@ -37,13 +45,13 @@ const need: fc.Arbitrary<MixNeed> = fc.record({
 });
 
 /** Tries every instance and endpoint count for every offer. Returns the lowest cost, or null if no mix is feasible. */
-function cheapestOfAll(offers: readonly MixOffer[], wanted: MixNeed): number | null {
+function cheapestOfAll(offers: readonly MixOffer[], wanted: MixRequirements): number | null {
   let best: number | null = null;
   const parts: MixPart[] = [];
   const visit = (index: number, machinesLeft: number): void => {
     const each = offers[index];
     if (each === undefined) {
-      if (brokenNeeds(parts, wanted).length === 0) best = Math.min(best ?? Number.POSITIVE_INFINITY, costOf(parts));
+      if (unmetRequirements(parts, wanted).length === 0) best = Math.min(best ?? Number.POSITIVE_INFINITY, mixCostUsd(parts));
       return;
     }
     for (let machines = 0; machines <= machinesLeft; machines++) {
@@ -70,13 +78,13 @@ describe('the cheapest mix', { timeout: 120_000 }, () => {
         }
         if (!mix.ok) throw new Error(JSON.stringify(mix.problems));
         expect(mix.value.totalUsd).toBeCloseTo(best, 6);
-        expect(brokenNeeds(mix.value.parts, wanted)).toEqual([]);
+        expect(unmetRequirements(mix.value.parts, wanted)).toEqual([]);
       }),
       { seed: SEED, numRuns: 200 },
     );
   });
 
-  const plain: MixNeed = { cores: 4, endpoints: 2, areas: [], spotPercentMax: 0, machinesMax: 10 };
+  const plain: MixRequirements = { cores: 4, endpoints: 2, areas: [], spotPercentMax: 0, machinesMax: 10 };
   const one: MixOffer = {
     cloud: 'aws',
     region: 'east',
@@ -96,7 +104,7 @@ describe('the cheapest mix', { timeout: 120_000 }, () => {
   });
 
   it('reports an area that has no offers', async () => {
-    const areas = [{ name: 'the west', places: ['gce:west'], cores: 1, endpoints: 0 }];
+    const areas = [{ name: 'the west', regions: ['gce:west'], cores: 1, endpoints: 0 }];
     const mix = await cheapestMix([one], { ...plain, areas }, solveIntegerProgram);
     expect(mix).toMatchObject({
       ok: false,
@@ -119,14 +127,14 @@ describe('the cheapest mix', { timeout: 120_000 }, () => {
 
   it('builds offers from the price tables: only the given regions, no shared-core types, and spot only with a price', () => {
     const init = {
-      places: ['aws:eu-west-1', 'gce:us-central1'],
+      regions: ['aws:eu-west-1', 'gce:us-central1'],
       runS: 3600,
       endpointsPerCore: 100,
       hasAddress: true,
-      networkShareMax: 0.5,
+      networkUtilizationMax: 0.5,
     };
-    const offers = offersOf(knownPrices(), init);
-    expect(new Set(offers.map(({ cloud, region }) => `${cloud}:${region}`))).toEqual(new Set(init.places));
+    const offers = buildMixOffers(bundledPriceTables(), init);
+    expect(new Set(offers.map(({ cloud, region }) => `${cloud}:${region}`))).toEqual(new Set(init.regions));
     expect(offers.filter(({ machineType, market }) => /^(t3|e2-medium)/.test(machineType) || market === 'spot')).toEqual([]);
     const large = offers.find(({ machineType }) => machineType === 'c5.large');
     expect(large).toMatchObject({ cores: 2, endpointsMax: 200 });

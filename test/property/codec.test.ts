@@ -155,7 +155,7 @@ describe('frames', () => {
             at += size;
           }
           expect(out.map((frame) => [...frame])).toEqual(messages.map((message) => [...message]));
-          expect(decoder.heldBytes).toBe(0);
+          expect(decoder.bufferedBytes).toBe(0);
           expect(decoder.malformed).toBe(false);
         },
       ),
@@ -168,7 +168,7 @@ describe('frames', () => {
         const decoder = createFrameDecoder(64);
         for (const chunk of chunks) {
           for (const frame of decoder.push(chunk)) expect(frame.byteLength).toBeLessThanOrEqual(64);
-          expect(decoder.heldBytes).toBeLessThan(4 + 64);
+          expect(decoder.bufferedBytes).toBeLessThan(4 + 64);
         }
         if (decoder.malformed) expect(decoder.push(encodeFrame(new Uint8Array(1)))).toEqual([]);
       }),

@@ -35,11 +35,11 @@ function runLoad(world: DeliveryWorld, nodes: readonly NodeId[], seconds: number
   }
 }
 
-const missingAt = (judge: Member, { id, spooled }: Member): number[] =>
-  Array.from({ length: spooled }, (_, index) => index + 1).filter((number) => !judge.samples.has(windowKey(id, number)));
+const missingAt = (evaluator: Member, { id, spooled }: Member): number[] =>
+  Array.from({ length: spooled }, (_, index) => index + 1).filter((number) => !evaluator.samples.has(windowKey(id, number)));
 
-function expectComplete(world: DeliveryWorld, judge: NodeId, nodes: readonly NodeId[]): void {
-  expect(nodes.flatMap((id) => missingAt(world.member(judge), world.member(id)).map((number) => windowKey(id, number)))).toEqual([]);
+function expectComplete(world: DeliveryWorld, evaluator: NodeId, nodes: readonly NodeId[]): void {
+  expect(nodes.flatMap((id) => missingAt(world.member(evaluator), world.member(id)).map((number) => windowKey(id, number)))).toEqual([]);
 }
 
 /** Asserts that a replica has counted the samples of exactly the windows that it holds, each once. */
@@ -85,11 +85,11 @@ function injectFault(world: DeliveryWorld, committee: Committee, lost: Set<NodeI
   if (fault === 'restart') restart(anyone);
   if (fault === 'restart voter') restart(voter);
   if (fault === 'stall') world.stall(voter, chance.between(500, 20_000));
-  if (fault === 'cut') for (const other of alive) if (chance.yes(0.5)) world.cut.add(`${voter}>${other}`);
+  if (fault === 'cut') for (const other of alive) if (chance.bernoulli(0.5)) world.cut.add(`${voter}>${other}`);
   if (fault === 'elect') return { ...committee, coordinator: voter };
   const victim = fault === 'replace' && spare !== undefined ? voter : fault === 'lose' && anyone.startsWith('n') ? anyone : null;
   if (victim === null) return committee;
-  if (victim !== voter || chance.yes(0.7)) {
+  if (victim !== voter || chance.bernoulli(0.7)) {
     lost.add(victim);
     world.member(victim).isUp = false;
   }
@@ -105,13 +105,13 @@ describe('under faults', () => {
     const world = new DeliveryWorld(seed, [...names('v', 8), ...names('n', 6), 'hostile']);
     const { chance } = world;
     const lost = new Set<NodeId>();
-    const isAttacked = chance.yes(0.3);
-    let committee: Committee = { coordinator: 'v0', voters: names('v', chance.pick([1, 3, 5])), isMerging: chance.yes(0.7) };
+    const isAttacked = chance.bernoulli(0.3);
+    let committee: Committee = { coordinator: 'v0', voters: names('v', chance.pick([1, 3, 5])), isMerging: chance.bernoulli(0.7) };
     Object.assign(world.link, { loss: chance.pick([0, 0.02, 0.2]), delayMs: chance.between(1, 200) });
     announce(world, committee);
     for (let round = 0; round < 15; round++) {
       if (isAttacked) attack(world, committee.voters);
-      if (chance.yes(0.3)) world.cut.clear();
+      if (chance.bernoulli(0.3)) world.cut.clear();
       committee = injectFault(world, committee, lost);
       announce(world, committee, 1900);
       runLoad(world, nodes, 2);
@@ -121,19 +121,19 @@ describe('under faults', () => {
     world.runFor(35_000);
 
     const survivors = [...world.members.values()].filter(({ isUp }) => isUp);
-    const judge = world.member(committee.coordinator);
+    const evaluator = world.member(committee.coordinator);
     expect(world.offenses).toEqual([]);
     for (const member of survivors) expectExactlyOnce(member);
     const senders = nodes.filter((id) => !lost.has(id));
-    expectComplete(world, judge.id, senders);
+    expectComplete(world, evaluator.id, senders);
     for (const id of senders) expect(world.member(id).sender.confirmed).toBe(world.member(id).spooled);
     // For a lost node, every window on a surviving disk counts, unless it was merged with a window that took another path.
-    const isHeld = (node: NodeId, number: number): boolean => hasNumber(judge.replica.held.get(node) ?? { intervals: [] }, number);
+    const isHeld = (node: NodeId, number: number): boolean => hasNumber(evaluator.replica.held.get(node) ?? { intervals: [] }, number);
     for (const group of survivors.flatMap(({ log }) => log.flatMap(({ groups }) => groups))) {
       expect(group.some(({ node, frame }) => isHeld(node, frame.number))).toBe(true);
     }
     const batchCount = (member: Member): number => member.log.length;
-    expect(committee.voters.map((id) => batchCount(world.member(id)))).toEqual(committee.voters.map(() => batchCount(judge)));
+    expect(committee.voters.map((id) => batchCount(world.member(id)))).toEqual(committee.voters.map(() => batchCount(evaluator)));
   });
 });
 

@@ -3,7 +3,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { refreshDerived } from '../../node/core/append.ts';
-import { absorb } from '../../node/core/facts.ts';
+import { applyEntry } from '../../node/core/facts.ts';
 import { ingest } from '../../node/core/log.ts';
 import type { Entry } from '../../node/core/messages.ts';
 import { createNode } from '../../node/core/node.ts';
@@ -13,20 +13,20 @@ import { chains, interleave, SEED } from '../support/core-arbitraries.ts';
 import { configOf, STORY_PLAN } from '../support/story.ts';
 
 /** Derives the view after every `every` entries, like a node that receives them in batches of that size. */
-function fold(entries: readonly Entry[], every: number): NodeState {
+function ingestAll(entries: readonly Entry[], every: number): NodeState {
   const state = createNode(configOf('zed', 1), 0);
   state.plan = STORY_PLAN;
   entries.forEach((entry, index) => {
     const accepted: Entry[] = [];
     ingest(state.log, entry, accepted);
-    for (const one of accepted) absorb(state.facts, one, state.config.verifyOrder);
+    for (const one of accepted) applyEntry(state.facts, one, state.config.verifyCommand);
     if (index % every === 0) refreshDerived(state);
   });
   refreshDerived(state);
   return state;
 }
 
-const pictureOf = (state: NodeState) => [
+const snapshotOf = (state: NodeState) => [
   entrySetDigest(state),
   viewDigest(state),
   state.chainComplete ? state.assignment : null,
@@ -38,7 +38,7 @@ describe('facts', () => {
     const draws = fc.array(fc.nat(3), { minLength: 1, maxLength: 30 });
     fc.assert(
       fc.property(chains, draws, draws, fc.integer({ min: 1, max: 9 }), (logs, one, other, every) => {
-        expect(pictureOf(fold(interleave(logs, one), every))).toEqual(pictureOf(fold(interleave(logs, other), 1)));
+        expect(snapshotOf(ingestAll(interleave(logs, one), every))).toEqual(snapshotOf(ingestAll(interleave(logs, other), 1)));
       }),
       { seed: SEED, numRuns: 400 },
     );

@@ -12,7 +12,7 @@ import { decodeQ931, encodeQ931 } from '../../node/wire/h323/q931.ts';
 import { RasMessage } from '../../node/wire/h323/ras.ts';
 import { encodeTpkt, TpktFramer } from '../../node/wire/h323/tpkt.ts';
 import { decodePer, encodePer } from '../../node/wire/per/codec.ts';
-import type { Type } from '../../node/wire/per/schema.ts';
+import type { AsnType } from '../../node/wire/per/schema.ts';
 import { hex } from '../support/captures.ts';
 import { oneOf, pathsOf, randomBytes, randomValue } from '../support/per-values.ts';
 
@@ -55,7 +55,7 @@ function fuzz(corpus: readonly Uint8Array[], isRead: (bytes: Uint8Array, rng: Rn
   expect(Math.min(readCount, turns - readCount)).toBeGreaterThan(turns / 20);
 }
 
-describe.each(Object.entries<Type>({ H323UserInformation, RasMessage, MultimediaSystemControlMessage, OpenLogicalChannel }))(
+describe.each(Object.entries<AsnType>({ H323UserInformation, RasMessage, MultimediaSystemControlMessage, OpenLogicalChannel }))(
   '%s',
   (_, type) => {
     const rng = createRng(seed);

@@ -6,9 +6,9 @@ import { request, type Server } from 'node:http';
 import { type AddressInfo, createServer } from 'node:net';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { AnswerParser, HEAD_BYTES_MAX, requestHead } from '../../node/wire/http1.ts';
+import { HEAD_BYTES_MAX, ResponseParser, requestHead } from '../../node/wire/http1.ts';
 
-interface Heard {
+interface ParsedResponse {
   readonly status: number;
   readonly fields: Record<string, string | string[]>;
   body: string;
@@ -16,15 +16,19 @@ interface Heard {
 }
 
 /** Feeds the bytes in chunks as responses to GET (or the given method), then closes the connection. */
-function hear(bytes: Buffer, sizes: readonly number[], { method = 'GET', answers = 1 } = {}): { heard: Heard[]; problem: string | null } {
-  const heard: Heard[] = [];
-  const parser = new AnswerParser({
+function parseChunks(
+  bytes: Buffer,
+  sizes: readonly number[],
+  { method = 'GET', answers = 1 } = {},
+): { heard: ParsedResponse[]; problem: string | null } {
+  const heard: ParsedResponse[] = [];
+  const parser = new ResponseParser({
     onHead: (status, fields) => void heard.push({ status, fields: fields.all(), body: '', isKept: null }),
     onData: (data) => {
-      (heard.at(-1) as Heard).body += data.toString('latin1');
+      (heard.at(-1) as ParsedResponse).body += data.toString('latin1');
     },
     onEnd(isKept) {
-      (heard.at(-1) as Heard).isKept = isKept;
+      (heard.at(-1) as ParsedResponse).isKept = isKept;
       if (heard.length < answers) parser.expect(method);
     },
   });
@@ -42,7 +46,7 @@ function hear(bytes: Buffer, sizes: readonly number[], { method = 'GET', answers
   return { heard, problem: parser.finish() };
 }
 
-const whole = (text: string, options = {}) => hear(Buffer.from(text, 'latin1'), [Number.MAX_SAFE_INTEGER], options);
+const whole = (text: string, options = {}) => parseChunks(Buffer.from(text, 'latin1'), [Number.MAX_SAFE_INTEGER], options);
 
 describe('responses', () => {
   it.each([
@@ -148,7 +152,7 @@ describe('properties', () => {
     fc.assert(
       fc.property(fc.array(answer, { minLength: 1, maxLength: 4 }), sizes, (answers, cuts) => {
         const bytes = Buffer.from(answers.map(({ text }) => text).join(''), 'latin1');
-        const { heard, problem } = hear(bytes, cuts, { answers: answers.length });
+        const { heard, problem } = parseChunks(bytes, cuts, { answers: answers.length });
         expect(problem).toBeNull();
         expect(heard.map(({ status, body, fields }) => ({ status, body, field: fields['x-field'] }))).toEqual(
           answers.map(({ status, body, field }) => ({ status, body, field })),
@@ -171,7 +175,7 @@ describe('properties', () => {
       .array(fc.oneof(fragments, fc.string({ unit: 'binary-ascii', maxLength: 8 })), { maxLength: 20 })
       .map((parts) => Buffer.from(parts.join(''), 'latin1'));
     fc.assert(
-      fc.property(bytes, sizes, (all, cuts) => void hear(all, cuts)),
+      fc.property(bytes, sizes, (all, cuts) => void parseChunks(all, cuts)),
       { numRuns: 500 },
     );
   });
@@ -198,7 +202,7 @@ describe("compared with Node's client", () => {
         ];
         let body = '';
         for await (const chunk of response) body += (chunk as Buffer).toString('latin1');
-        const { heard } = hear(Buffer.from(text, 'latin1'), cuts);
+        const { heard } = parseChunks(Buffer.from(text, 'latin1'), cuts);
         expect(heard[0]).toMatchObject({ status: response.statusCode, body, fields: { 'x-field': response.headers['x-field'] } });
       }),
       { numRuns: 40 },

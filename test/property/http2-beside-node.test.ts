@@ -8,8 +8,8 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { HttpClient } from '../../node/http/client.ts';
-import { loadLink } from '../../node/http/link.ts';
-import { createTransport } from '../../node/http/transport.ts';
+import { loadConnectionSettings } from '../../node/http/link.ts';
+import { createHttpTransport } from '../../node/http/transport.ts';
 import { createTimers } from '../../node/worker/timers.ts';
 import { SEED } from '../support/core-arbitraries.ts';
 
@@ -31,18 +31,18 @@ interface Plan {
   readonly reset: number | null;
 }
 
-interface Asked {
+interface ReceivedRequest {
   readonly headers: IncomingHttpHeaders;
   readonly body: string;
 }
-interface Told {
+interface ReceivedResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: string;
 }
 
 let plan: Plan;
-let asked: Asked[] = [];
+let asked: ReceivedRequest[] = [];
 const sessions = new Set<ServerHttp2Session>();
 const server = createServer();
 server.on('session', (session) => {
@@ -66,11 +66,11 @@ server.on('stream', async (stream, headers) => {
 });
 
 const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onFault: () => {} });
-const transport = createTransport({
+const transport = createHttpTransport({
   clock,
   admitTarget: () => {},
   timeoutMs: 5_000,
-  link: loadLink({ http2: 'prior-knowledge' }, () => Buffer.alloc(0)),
+  link: loadConnectionSettings({ http2: 'prior-knowledge' }, () => Buffer.alloc(0)),
   figures: null,
   connections: 'shared',
   connectionsMax: 1,
@@ -90,14 +90,14 @@ afterAll(async () => {
 });
 
 /** Sends the request with our client. Returns null on failure. */
-async function byOurs({ method, fields, body }: Plan): Promise<Told | null> {
+async function byOurs({ method, fields, body }: Plan): Promise<ReceivedResponse | null> {
   const request = { origin, path: '/a?b=c', method, headers: Object.entries(fields).flat(), body };
   const answer = await client.send(request, clock.nowMs(), { timeoutMs: 5_000, redirectsMax: 0, body: 'text' });
   expect(['answered', 'failed']).toContain(answer.ended);
   return answer.ended === 'failed' ? null : { status: answer.status, headers: answer.headers, body: answer.text() };
 }
 
-async function byNode({ method, fields, body }: Plan): Promise<Told | null> {
+async function byNode({ method, fields, body }: Plan): Promise<ReceivedResponse | null> {
   const length = body === undefined ? (method === 'POST' ? { 'content-length': 0 } : {}) : { 'content-length': Buffer.byteLength(body) };
   const session = connect(origin).on('error', () => {});
   const call = session.request({ ':method': method, ':path': '/a?b=c', ...fields, ...length }, { endStream: body === undefined });

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Http2Client } from '../../node/wire/http2/client.ts';
 import { FLAG, FRAME, frame, SETTING, settingsPayload, uint32 } from '../../node/wire/http2/frames.ts';
-import { type Field, HpackDecoder, HpackEncoder } from '../../node/wire/http2/hpack.ts';
+import { type HeaderField, HpackDecoder, HpackEncoder } from '../../node/wire/http2/hpack.ts';
 import { SEED } from '../support/core-arbitraries.ts';
 
 const bounded = { seed: SEED, numRuns: 100 };
@@ -56,15 +56,15 @@ describe('header compression', () => {
 /** Larger than the initial flow-control window. */
 const body = [Buffer.alloc(100_000)];
 
-interface Heard {
+interface ParsedResponse {
   status: number;
-  fields: readonly Field[];
+  fields: readonly HeaderField[];
   body: string;
   end: string;
 }
 
 /** Feeds the bytes in chunks as responses to three requests. With `isStuck`, the server does not read. */
-function hear(bytes: Buffer, cuts: readonly number[], { method = 'GET', isStuck = false } = {}) {
+function parseChunks(bytes: Buffer, cuts: readonly number[], { method = 'GET', isStuck = false } = {}) {
   let written = 0;
   const client = new Http2Client(
     ({ length }) => {
@@ -73,7 +73,7 @@ function hear(bytes: Buffer, cuts: readonly number[], { method = 'GET', isStuck 
     () => isStuck,
   );
   const heard = Array.from({ length: 3 }, () => {
-    const one: Heard = { status: 0, fields: [], body: '', end: '' };
+    const one: ParsedResponse = { status: 0, fields: [], body: '', end: '' };
     client.request(
       { method, scheme: 'http', authority: 'a', path: '/', fields: [], body },
       {
@@ -87,7 +87,7 @@ function hear(bytes: Buffer, cuts: readonly number[], { method = 'GET', isStuck 
         onReset(why) {
           one.end += why;
         },
-        onHttp1() {
+        onHttp1Required() {
           one.end += 'HTTP/1.1';
         },
       },
@@ -108,7 +108,7 @@ function hear(bytes: Buffer, cuts: readonly number[], { method = 'GET', isStuck 
 
 const settings = (...all: readonly (readonly [number, number])[]): Buffer => frame(FRAME.settings, 0, 0, settingsPayload(all));
 const { endStream, endHeaders, padded, priority } = FLAG;
-const block = (...fields: readonly Field[]): Buffer => new HpackEncoder().encode(fields, () => 'passing');
+const block = (...fields: readonly HeaderField[]): Buffer => new HpackEncoder().encode(fields, () => 'passing');
 const ok = block([':status', '200']);
 const head = (stream: number, flags = 0, payload = ok): Buffer => frame(FRAME.headers, endHeaders | flags, stream, payload);
 const data = (stream: number, text: string, flags = 0): Buffer => frame(FRAME.data, flags, stream, Buffer.from(text, 'latin1'));
@@ -164,7 +164,7 @@ describe('conversations', () => {
   it('are parsed identically for any chunking', () => {
     fc.assert(
       fc.property(conversation, sizes, ({ frames, expected }, cuts) => {
-        expect(hear(Buffer.concat(frames), cuts)).toMatchObject({ problem: null, heard: expected });
+        expect(parseChunks(Buffer.concat(frames), cuts)).toMatchObject({ problem: null, heard: expected });
       }),
       bounded,
     );
@@ -188,7 +188,7 @@ describe('conversations', () => {
       });
     fc.assert(
       fc.property(spoilt, sizes, (all, cuts) => {
-        const { heard, written } = hear(all, cuts);
+        const { heard, written } = parseChunks(all, cuts);
         for (const { end } of heard) expect(end).toMatch(/^(whole|the .*)?$/);
         expect(written).toBeLessThan(400_000);
       }),
@@ -232,7 +232,7 @@ describe('conversations', () => {
       { isStuck: true },
     ],
   ])('fail on %s', (_name, problem, frames, options) => {
-    expect(hear(Buffer.concat(frames), [65_536], options).problem).toMatch(problem);
+    expect(parseChunks(Buffer.concat(frames), [65_536], options).problem).toMatch(problem);
   });
 
   it.each([
@@ -242,6 +242,6 @@ describe('conversations', () => {
     ['none', 'HEAD', '3', '', 'whole'],
   ])('compare the body with its content-length: %s', (_name, method, length, body, end) => {
     const frames = [first, head(1, 0, block([':status', '200'], ['content-length', length])), data(1, body, endStream)];
-    expect(hear(Buffer.concat(frames), [9], { method })).toMatchObject({ problem: null, heard: [{ end }, {}, {}] });
+    expect(parseChunks(Buffer.concat(frames), [9], { method })).toMatchObject({ problem: null, heard: [{ end }, {}, {}] });
   });
 });

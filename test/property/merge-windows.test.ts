@@ -4,10 +4,17 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { metricSource } from '../../node/metrics/nodes.ts';
 import { rowsOf } from '../../node/outputs/rows.ts';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
-import { MERGE_BOUNDS, type MergeRules, mergeWindows, type NodeWindow } from '../../node/report/merge-windows.ts';
-import { ANY_TIME, createRunFold, gather, keptOf, type RunFold, startWatchers } from '../../node/report/run-fold.ts';
-import { packTimeline } from '../../node/report/timeline.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
+import { MERGE_LIMITS, type MergeRules, mergeWindows, type NodeWindow } from '../../node/report/merge-windows.ts';
+import {
+  ANY_TIME,
+  collectWindowData,
+  createRunAggregation,
+  type RunAggregation,
+  startWatchers,
+  toStoredAggregation,
+} from '../../node/report/run-fold.ts';
+import { compactTimeline } from '../../node/report/timeline.ts';
 import { completeGroups } from '../../node/report/window-groups.ts';
 import { busyWindow, framed, fullWindow, MERGE_ALL } from '../support/swarm-windows.ts';
 import { makeWindow } from '../support/windows.ts';
@@ -21,7 +28,11 @@ const LABELS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   f: {},
 };
 const GROUPS = ['viewers', 'speakers'];
-const RULES: MergeRules = { placeOf: (node) => JSON.stringify(LABELS[node]), isSettled: (claimId) => claimId !== 'lost.1', t0SwarmMs: 500 };
+const RULES: MergeRules = {
+  locationOf: (node) => JSON.stringify(LABELS[node]),
+  isSettled: (claimId) => claimId !== 'lost.1',
+  t0SwarmMs: 500,
+};
 
 const count = fc.integer({ min: 0, max: 9 });
 const sketch = fc.record({
@@ -59,26 +70,26 @@ const swarmWindows = fc
 
 const IN_EUROPE = { selectorText: 'eu', nodeLabels: { region: 'eu' }, metrics: ['http_req_duration'], tags: {} };
 
-function foldOf(windows: readonly NodeWindow[], isWinner = (claimId: string): boolean => claimId !== 'lost.1'): RunFold {
+function foldOf(windows: readonly NodeWindow[], isWinner = (claimId: string): boolean => claimId !== 'lost.1'): RunAggregation {
   const places = {
     labelsOf: (node: string) => LABELS[node] ?? {},
     isKept: (metric: string) => metric === 'http_req_duration',
     selectors: () => [IN_EUROPE],
   };
-  const fold = createRunFold(createAggregate({ isWinner, places }));
+  const fold = createRunAggregation(createAggregate({ isWinner, places }));
   const watch = startWatchers(fold, [metricSource]);
   const decoded = [...completeGroups(windows)].flat().sort((left, right) => left.window.number - right.window.number);
   for (const { node, window } of decoded) {
-    absorb(fold.aggregate, node, window);
-    watch(node, gather(fold, node, window, ANY_TIME));
+    addWindowToAggregate(fold.aggregate, node, window);
+    watch(node, collectWindowData(fold, node, window, ANY_TIME));
   }
-  packTimeline(fold.aggregate.timeline);
+  compactTimeline(fold.aggregate.timeline);
   return fold;
 }
 
 /** The summary, thresholds, timeline, locations and analysis are all computed from this state. */
-function stateOf(fold: RunFold): unknown {
-  const { premises: _rulesAsked, ...state } = keptOf(fold);
+function stateOf(fold: RunAggregation): unknown {
+  const { premises: _rulesAsked, ...state } = toStoredAggregation(fold);
   return state;
 }
 
@@ -103,7 +114,7 @@ describe('merged windows', () => {
 
   it('exclude scouts, unsettled claims, windows before the start and already merged windows', () => {
     expect(sizesOf(three, MERGE_ALL)).toEqual([3]);
-    expect(sizesOf(three, { ...MERGE_ALL, placeOf: (node) => (node === 'a' ? null : 'here') })).toEqual([1, 2]);
+    expect(sizesOf(three, { ...MERGE_ALL, locationOf: (node) => (node === 'a' ? null : 'here') })).toEqual([1, 2]);
     expect(sizesOf(three, { ...MERGE_ALL, isSettled: (_claimId, node) => node !== 'b' })).toEqual([1, 2]);
     expect(sizesOf(three, { ...MERGE_ALL, t0SwarmMs: 1001 })).toEqual([1, 1, 1]);
     expect(sizesOf(three, { ...MERGE_ALL, t0SwarmMs: null })).toEqual([1, 1, 1]);
@@ -128,7 +139,7 @@ describe('merged windows', () => {
   });
 
   it('form groups of bounded size', () => {
-    const many = Array.from({ length: MERGE_BOUNDS.windowsMax + 2 }, (_, index) => ({ ...three[0]!, node: `n${index}` }));
+    const many = Array.from({ length: MERGE_LIMITS.windowsMax + 2 }, (_, index) => ({ ...three[0]!, node: `n${index}` }));
     expect(sizesOf(many, MERGE_ALL)).toEqual([129, 129]);
   });
 

@@ -4,10 +4,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { expandShard, makePlan } from '../../node/plan/plan.ts';
-import type { EndpointLife, ScaleOrder } from '../../node/plan/plan-types.ts';
+import type { PlannedSession, ScaleCommand } from '../../node/plan/plan-types.ts';
 import { plannedActive } from '../../node/plan/planned.ts';
 import type { ValidGroup, ValidScenario } from '../../node/plan/scenario-types.ts';
-import { endOf } from '../../node/plan/shape.ts';
+import { curveEndMs } from '../../node/plan/shape.ts';
 import { anySegments, hundredths, scenarioOf } from '../support/scenarios.ts';
 
 const churn: Pick<ValidGroup, 'stay' | 'pause'> = {
@@ -45,13 +45,13 @@ const anyScales = fc
     }),
     { maxLength: 3 },
   )
-  .map((orders): ScaleOrder[] => orders);
+  .map((orders): ScaleCommand[] => orders);
 
-const livesOf = (scenario: ValidScenario, scales: ScaleOrder[] = []): EndpointLife[] =>
+const livesOf = (scenario: ValidScenario, scales: ScaleCommand[] = []): PlannedSession[] =>
   makePlan(scenario).shards.flatMap((shard) => [...expandShard(scenario, shard, scales)]);
-const sorted = (lives: EndpointLife[]): EndpointLife[] =>
-  [...lives].sort((a, b) => a.endpointIndex - b.endpointIndex || a.lifeIndex - b.lifeIndex);
-const keyOf = ({ endpointIndex, lifeIndex }: EndpointLife): string => `${endpointIndex}.${lifeIndex}`;
+const sorted = (lives: PlannedSession[]): PlannedSession[] =>
+  [...lives].sort((a, b) => a.endpointIndex - b.endpointIndex || a.sessionIndex - b.sessionIndex);
+const keyOf = ({ endpointIndex, sessionIndex }: PlannedSession): string => `${endpointIndex}.${sessionIndex}`;
 
 describe('the union of all shards', () => {
   it('is the same for any shard size, scaled or not', () => {
@@ -93,7 +93,7 @@ describe('the union of all shards', () => {
   it('matches plannedActive under any scale commands', () => {
     fc.assert(
       fc.property(anyScenario, anyScales, fc.double({ min: 0, max: 1.2, noNaN: true }), (scenario, scales, where) => {
-        const atMs = where * endOf(scenario.groups[0]!.load.segments) + 0.0137;
+        const atMs = where * curveEndMs(scenario.groups[0]!.load.segments) + 0.0137;
         const lives = livesOf(scenario, scales);
         // Both results are valid exactly at a change, so such times are excluded.
         fc.pre(lives.every(({ startMs, stopMs }) => Math.abs(startMs - atMs) > 1e-3 && Math.abs(stopMs - atMs) > 1e-3));

@@ -8,10 +8,10 @@ import { createMediaEngine } from '../../node/media/engine.ts';
 import type { MediaStreamInit } from '../../node/media/engine-types.ts';
 import { profileScript } from '../../node/media/sources.ts';
 import { parseRtcp, type RtcpPacket, writeRtcp } from '../../node/wire/rtcp.ts';
-import { keepSeries } from '../support/media-series.ts';
+import { createRecordingSeries } from '../support/media-series.ts';
 import { parseRtp, writeRtp } from '../support/rtp-packets.ts';
 import { mutated } from '../support/sip-mutations.ts';
-import { createStillNetwork } from '../support/still-network.ts';
+import { createManualNetwork } from '../support/still-network.ts';
 
 const PACKETS = 100_000;
 const SSRC = 0x0102_0304;
@@ -108,10 +108,10 @@ describe(`${PACKETS} corrupted packets`, () => {
   it('are all accounted for by the engine, which keeps measuring', async () => {
     const rng = createRng(13);
     let nowMs = 1_000;
-    const network = createStillNetwork();
+    const network = createManualNetwork();
     const health = { taint() {}, socketDrops() {} };
     const engine = createMediaEngine({ nowMs: () => nowMs, network, random: rng.float, qualityIntervalMs: 5_000, health });
-    const series = keepSeries();
+    const series = createRecordingSeries();
     const port = await engine.openPort({ host: '127.0.0.1', isMuxed: true });
     const peer = network.address('127.0.0.1', 4_000);
     const digits: string[] = [];

@@ -16,7 +16,7 @@ import {
   writeSdp,
 } from '../../node/wire/sdp.ts';
 import { answerOffer, applyAnswer } from '../../node/wire/sdp-negotiate.ts';
-import { formatsOf, held, type LocalMedia, type LocalSession, makeOffer } from '../../node/wire/sdp-offer.ts';
+import { formatsOf, type LocalMedia, type LocalSession, makeOffer, onHold } from '../../node/wire/sdp-offer.ts';
 import { mutated } from '../support/sip-mutations.ts';
 
 const host = fc.constantFrom('127.0.0.1', '192.0.2.255', '2001:db8::1', 'media.example.com', '0.0.0.0');
@@ -142,7 +142,7 @@ it('gives both sides the same result for an offer/answer exchange and a followin
           caller.media[ours.localIndex]?.port,
         ]);
       }
-      const hold = answerOffer(read(makeOffer(held(callee), answered.answer)), caller, offer);
+      const hold = answerOffer(read(makeOffer(onHold(callee), answered.answer)), caller, offer);
       if (!hold.ok) throw new Error(hold.refusal);
       expect(hold.agreed.map(({ isRejected }) => isRejected)).toEqual(applied.agreed.map(({ isRejected }) => isRejected));
       for (const line of hold.agreed) if (!line.isRejected) expect(['sendrecv', 'sendonly']).not.toContain(line.direction);

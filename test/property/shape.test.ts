@@ -4,8 +4,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { cumulativeTotal, evenPoints, forEachArrival } from '../../node/plan/arrivals.ts';
-import { forEachLife } from '../../node/plan/lives.ts';
-import { endOf, levelAt, scaledSegments, wantedSlots } from '../../node/plan/shape.ts';
+import { forEachSession } from '../../node/plan/lives.ts';
+import { curveEndMs, levelAt, scaledSegments, wantedSlots } from '../../node/plan/shape.ts';
 import { anySegments, hundredths, scenarioOf } from '../support/scenarios.ts';
 
 /** Counts the sessions that are active at `atMs`. The start is inclusive and the stop is exclusive. */
@@ -19,11 +19,11 @@ describe('concurrent endpoints', () => {
       fc.property(anySegments, fc.double({ min: 0, max: 1, noNaN: true }), (segments, where) => {
         const scenario = scenarioOf({ load: { unit: 'endpoints', arrivals: 'even', segments } });
         const lives: { slot: number; startMs: number; stopMs: number }[] = [];
-        forEachLife(scenario, scenario.groups[0]!, [], { stripe: 0, stripes: 1 }, (slot, _life, startMs, stopMs) =>
+        forEachSession(scenario, scenario.groups[0]!, [], { stripe: 0, stripes: 1 }, (slot, _life, startMs, stopMs) =>
           lives.push({ slot, startMs, stopMs }),
         );
         // The midpoint of two adjacent changes is never a change itself.
-        const changes = [...new Set([0, endOf(segments), ...lives.flatMap(({ startMs, stopMs }) => [startMs, stopMs])])].sort(
+        const changes = [...new Set([0, curveEndMs(segments), ...lives.flatMap(({ startMs, stopMs }) => [startMs, stopMs])])].sort(
           (a, b) => a - b,
         );
         const at = Math.min(changes.length - 2, Math.floor(where * (changes.length - 1)));
@@ -46,12 +46,12 @@ describe('concurrent endpoints', () => {
           pause: { distribution: 'uniform', minMs: 0, maxMs: pauseMs },
         });
         const last = new Map<number, { life: number; stopMs: number }>();
-        forEachLife(scenario, scenario.groups[0]!, [], { stripe: 0, stripes: 1 }, (slot, life, startMs, stopMs) => {
+        forEachSession(scenario, scenario.groups[0]!, [], { stripe: 0, stripes: 1 }, (slot, life, startMs, stopMs) => {
           const before = last.get(slot);
           expect(life).toBe((before?.life ?? -1) + 1);
           expect(startMs).toBeGreaterThanOrEqual(before?.stopMs ?? 0);
           expect(stopMs).toBeGreaterThan(startMs);
-          expect(stopMs).toBeLessThanOrEqual(endOf(segments));
+          expect(stopMs).toBeLessThanOrEqual(curveEndMs(segments));
           last.set(slot, { life, stopMs });
         });
       }),
@@ -72,7 +72,7 @@ describe('arrivals', () => {
           last = startMs;
           count += 1;
         });
-        expect(last).toBeLessThanOrEqual(endOf(segments) + 1e-6);
+        expect(last).toBeLessThanOrEqual(curveEndMs(segments) + 1e-6);
         expect(Math.abs(count - cumulativeTotal(segments))).toBeLessThanOrEqual(1);
       }),
     );
@@ -93,10 +93,10 @@ describe('scaling', () => {
         fc.double({ min: 0, max: 1, noNaN: true }),
         (segments, unsorted, where) => {
           const orders = [...unsorted].sort((a, b) => a.atMs - b.atMs);
-          const atMs = where * endOf(segments);
+          const atMs = where * curveEndMs(segments);
           const factor = orders.filter((one) => one.atMs <= atMs).at(-1)?.factor ?? 1;
           expect(levelAt(scaledSegments(segments, orders), atMs)).toBeCloseTo(levelAt(segments, atMs) * factor, 6);
-          expect(endOf(scaledSegments(segments, orders))).toBe(endOf(segments));
+          expect(curveEndMs(scaledSegments(segments, orders))).toBe(curveEndMs(segments));
         },
       ),
     );

@@ -6,7 +6,7 @@ import { randomInt } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
-import { createDestinations } from '../../node/sip/destinations.ts';
+import { createDestinationResolver } from '../../node/sip/destinations.ts';
 import { formatAddress, parseAddress } from '../../node/wire/sip/address.ts';
 import { isAuthorized } from '../../node/wire/sip/digest.ts';
 import {
@@ -20,7 +20,14 @@ import {
 } from '../../node/wire/sip/digest-text.ts';
 import { createSipFramer } from '../../node/wire/sip/framing.ts';
 import { HEADERS_MAX } from '../../node/wire/sip/head.ts';
-import { contactsOf, headerValues, parseMediaType, parseRAck, parseRetryAfter, parseSessionExpires } from '../../node/wire/sip/headers.ts';
+import {
+  contactsOf,
+  headerValues,
+  parseMediaType,
+  parseRAck,
+  parseSessionExpires,
+  parseSipRetryAfter,
+} from '../../node/wire/sip/headers.ts';
 import { headerOf, type SipMessage, type SipParseResult } from '../../node/wire/sip/message.ts';
 import { parseSip } from '../../node/wire/sip/parse.ts';
 import { requestProblem, type ServerCapabilities } from '../../node/wire/sip/request-check.ts';
@@ -144,17 +151,17 @@ describe('round trips', () => {
 
   it('streams in any chunks', () => {
     const text = sipSamples.join('\r\n\r\n');
-    const whole = hearStream(sipBytes(text), [text.length]);
+    const whole = parseStream(sipBytes(text), [text.length]);
     expect(whole.heard).toHaveLength(sipSamples.length);
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 400 }), { minLength: 1, maxLength: 20 }), (sizes) => {
-        expect(hearStream(sipBytes(text), sizes)).toEqual(whole);
+        expect(parseStream(sipBytes(text), sizes)).toEqual(whole);
       }),
     );
   });
 });
 
-function hearStream(bytes: Buffer, sizes: readonly number[]): { heard: string[]; pendingBytes: number } {
+function parseStream(bytes: Buffer, sizes: readonly number[]): { heard: string[]; pendingBytes: number } {
   const heard: string[] = [];
   const framer = createSipFramer({
     onMessage: ({ callId, cseqMethod, body }) => heard.push(`${callId} ${cseqMethod} ${body.length}`),
@@ -197,7 +204,7 @@ const capabilities: readonly ServerCapabilities[] = (['endpoint', 'registrar', '
   schemes: ['sip', 'sips', 'tel'],
 }));
 
-const destinations = createDestinations((host) => Promise.resolve(host), 'udp');
+const destinations = createDestinationResolver((host) => Promise.resolve(host), 'udp');
 
 /** Calls every accessor and parser on a message and its values. None may throw. */
 function readEverything(message: SipMessage): void {
@@ -210,7 +217,7 @@ function readEverything(message: SipMessage): void {
       if (uri?.kind === 'sip') unescaped(uri.user ?? '');
     }
     for (const parse of [parseVia, parseChallenge, parseAuthenticationInfo, parseRAck, parseSessionExpires]) parse(value);
-    for (const parse of [parseRetryAfter, parseMediaType]) parse(value);
+    for (const parse of [parseSipRetryAfter, parseMediaType]) parse(value);
     const credentials = parseCredentials(value);
     if (credentials !== null) isAuthorized(credentials, 'key', 'INVITE', message.body);
   }
@@ -221,11 +228,11 @@ function readEverything(message: SipMessage): void {
 }
 
 /** Describes what is wrong with the handling of these bytes, or returns null. */
-function complaint(bytes: Buffer, result: SipParseResult): string | null {
+function problemOf(bytes: Buffer, result: SipParseResult): string | null {
   if (!result.ok) {
-    const { detail, answer, partial } = result.failure;
+    const { detail, responseStatus, partial } = result.failure;
     if (detail.length > 500) return `detail of ${detail.length}`;
-    if ((answer === null) !== (partial === null)) return `answer ${answer} with partial ${partial}`;
+    if ((responseStatus === null) !== (partial === null)) return `answer ${responseStatus} with partial ${partial}`;
   }
   const message = result.ok ? result.message : result.failure.partial;
   if (message === null) return null;
@@ -247,9 +254,9 @@ function complaint(bytes: Buffer, result: SipParseResult): string | null {
 
 /** The first message of a stream must equal that of the datagram, if it has the Content-Length that streams require. */
 function disagreement(bytes: Buffer, result: SipParseResult): string | null {
-  const whole = hearStream(bytes, [bytes.length]);
-  const pieces = hearStream(bytes, [97]);
-  if (JSON.stringify(whole) !== JSON.stringify(pieces)) return `whole ${JSON.stringify(whole)}, in chunks ${JSON.stringify(pieces)}`;
+  const whole = parseStream(bytes, [bytes.length]);
+  const chunked = parseStream(bytes, [97]);
+  if (JSON.stringify(whole) !== JSON.stringify(chunked)) return `whole ${JSON.stringify(whole)}, in chunks ${JSON.stringify(chunked)}`;
   if (!result.ok || headerOf(result.message, 'content-length') === undefined) return null;
   const { callId, cseqMethod, body } = result.message;
   return whole.heard[0] === `${callId} ${cseqMethod} ${body.length}` ? null : `stream ${whole.heard[0]}`;
@@ -264,20 +271,20 @@ it('handles mutated messages', { timeout: 3_600_000 }, () => {
   const turns = Number(fuzzTurns || 20_000);
   const rng = createRng(seed);
   const kinds = new Map<string, number>();
-  const complaints: string[] = [];
-  for (let turn = 0; turn < turns && complaints.length < 5; turn++) {
+  const problems: string[] = [];
+  for (let turn = 0; turn < turns && problems.length < 5; turn++) {
     const bytes = mutated(rng, corpus);
     try {
       const result = parseSip(bytes);
       const kind = result.ok ? result.message.kind : result.failure.kind;
       kinds.set(kind, (kinds.get(kind) ?? 0) + 1);
-      const found = complaint(bytes, result) ?? disagreement(bytes, result);
-      if (found !== null) complaints.push(`seed ${seed}, turn ${turn}: ${found}: ${JSON.stringify(bytes.toString('latin1'))}`);
+      const found = problemOf(bytes, result) ?? disagreement(bytes, result);
+      if (found !== null) problems.push(`seed ${seed}, turn ${turn}: ${found}: ${JSON.stringify(bytes.toString('latin1'))}`);
     } catch (error) {
-      complaints.push(`seed ${seed}, turn ${turn}: ${(error as Error).stack}: ${JSON.stringify(bytes.toString('latin1'))}`);
+      problems.push(`seed ${seed}, turn ${turn}: ${(error as Error).stack}: ${JSON.stringify(bytes.toString('latin1'))}`);
     }
   }
-  expect(complaints).toEqual([]);
+  expect(problems).toEqual([]);
   // The mutations reach every kind of failure except 'too-large', for which no header section here is large enough.
   const reached = [
     'address',

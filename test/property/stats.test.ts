@@ -1,33 +1,41 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { addNumber, createNumberSet, hasNumber, holesUpTo } from '../../node/base/number-set.ts';
-import { type Aggregate, absorb, createAggregate, hasStaleClaims } from '../../node/report/aggregate.ts';
-import { gapsOf, select, taintedShare } from '../../node/report/aggregate-read.ts';
-import { createHistogram, encode, encodedCount, extremesOf, merge, record, valueAtPercentile } from '../../node/report/histogram.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate, hasStaleClaims } from '../../node/report/aggregate.ts';
+import { gapsOf, selectMetric, taintedRatio } from '../../node/report/aggregate-read.ts';
+import {
+  createHistogram,
+  encodedCount,
+  encodeHistogram,
+  extremesOf,
+  mergeHistograms,
+  recordInHistogram,
+  valueAtPercentile,
+} from '../../node/report/histogram.ts';
 import { LOST_PART } from '../../node/report/lost-parts.ts';
 import { timelineReport } from '../../node/report/timeline-report.ts';
 import { decodeWindow, encodeWindow } from '../../node/report/window-codec.ts';
-import { makeWindow, type WindowSketch } from '../support/windows.ts';
+import { makeWindow, type WindowSpec } from '../support/windows.ts';
 
 const values = fc.array(fc.double({ min: 0, max: 3_600_000, noNaN: true }), { maxLength: 60 });
 const histogramOf = (samples: readonly number[]) => {
   const histogram = createHistogram();
-  for (const sample of samples) record(histogram, sample);
+  for (const sample of samples) recordInHistogram(histogram, sample);
   return histogram;
 };
-const stateOf = (histogram: ReturnType<typeof createHistogram>) => [encode(histogram), extremesOf(histogram)];
+const stateOf = (histogram: ReturnType<typeof createHistogram>) => [encodeHistogram(histogram), extremesOf(histogram)];
 
 describe('histograms', () => {
   it('merge as if all values had been recorded in one, in any order and grouping', () => {
     fc.assert(
       fc.property(values, values, values, (a, b, c) => {
         const left = histogramOf(a);
-        merge(left, histogramOf(b));
-        merge(left, histogramOf(c));
+        mergeHistograms(left, histogramOf(b));
+        mergeHistograms(left, histogramOf(c));
         const right = histogramOf(c);
         const middle = histogramOf(b);
-        merge(middle, histogramOf(a));
-        merge(right, middle);
+        mergeHistograms(middle, histogramOf(a));
+        mergeHistograms(right, middle);
         const whole = stateOf(histogramOf([...a, ...b, ...c]));
         expect(stateOf(left)).toEqual(whole);
         expect(stateOf(right)).toEqual(whole);
@@ -43,8 +51,8 @@ describe('histograms', () => {
         (samples, percentile) => {
           const sorted = samples.map((sample) => Math.round(sample * 1000) / 1000).sort((left, right) => left - right);
           const exact = sorted[Math.max(1, Math.ceil((percentile / 100) * sorted.length - 1e-9 * sorted.length)) - 1]!;
-          const told = valueAtPercentile(histogramOf(samples), percentile);
-          expect(Math.abs(told - exact)).toBeLessThanOrEqual(exact / 2048 + 0.001);
+          const reported = valueAtPercentile(histogramOf(samples), percentile);
+          expect(Math.abs(reported - exact)).toBeLessThanOrEqual(exact / 2048 + 0.001);
         },
       ),
     );
@@ -61,7 +69,7 @@ describe('histograms', () => {
 
 const NODES = ['node-a', 'node-b', 'node-c'];
 const GROUPS = ['viewers', 'speakers'];
-const sketch: fc.Arbitrary<Omit<WindowSketch, 'number'>> = fc.record({
+const sketch: fc.Arbitrary<Omit<WindowSpec, 'number'>> = fc.record({
   // Clocks disagree, and one is far off. The timeline must tolerate that.
   startMs: fc.oneof(
     { weight: 9, arbitrary: fc.integer({ min: 0, max: 30_000 }) },
@@ -98,7 +106,7 @@ const sketch: fc.Arbitrary<Omit<WindowSketch, 'number'>> = fc.record({
   ),
   tainted: fc.subarray(['cpu', 'lateness']),
 });
-type Delivery = { node: string; sketch: WindowSketch };
+type Delivery = { node: string; sketch: WindowSpec };
 /** Windows of three nodes with unique numbers, and the same windows shuffled and partly repeated. */
 const deliveries: fc.Arbitrary<{ tidy: Delivery[]; untidy: Delivery[] }> = fc
   .array(fc.tuple(fc.constantFrom(...NODES), sketch), { minLength: 1, maxLength: 25 })
@@ -116,18 +124,18 @@ const deliveries: fc.Arbitrary<{ tidy: Delivery[]; untidy: Delivery[] }> = fc
       .map(([shuffled, repeated]) => ({ tidy, untidy: [...shuffled.slice(0, 3), ...repeated, ...shuffled.slice(3), ...repeated] })),
   );
 
-const fold = (all: readonly Delivery[], pointsMax: number): Aggregate => {
+const aggregateOf = (all: readonly Delivery[], pointsMax: number): Aggregate => {
   const aggregate = createAggregate({ isWinner: (claimId) => !claimId.startsWith('lost'), pointsMax });
-  for (const { node, sketch } of all) absorb(aggregate, node, makeWindow(sketch));
+  for (const { node, sketch } of all) addWindowToAggregate(aggregate, node, makeWindow(sketch));
   return aggregate;
 };
 const sortedMap = <T>(map: ReadonlyMap<string, T>): [string, T][] => [...map].sort(([left], [right]) => (left < right ? -1 : 1));
 /** Returns the whole state of the aggregate in a canonical order. */
-const readingOf = (aggregate: Aggregate) => ({
+const snapshotOf = (aggregate: Aggregate) => ({
   series: sortedMap(aggregate.series).map(([key, series]) => {
     if (series.kind === 'trend') return [key, ...stateOf(series.histogram)];
     return series.kind === 'gauge'
-      ? [key, series.min, series.max, sortedMap(series.byNode), select(aggregate, series.metric, series.tags)]
+      ? [key, series.min, series.max, sortedMap(series.byNode), selectMetric(aggregate, series.metric, series.tags)]
       : [key, series];
   }),
   groups: sortedMap(aggregate.groups),
@@ -137,7 +145,7 @@ const readingOf = (aggregate: Aggregate) => ({
   tainted: aggregate.tainted.map(({ node, number }) => `${node} ${number}`).sort(),
   reasons: sortedMap(aggregate.taintedReasons),
   discarded: aggregate.discarded,
-  share: taintedShare(aggregate),
+  share: taintedRatio(aggregate),
   gaps: gapsOf(aggregate, { windowLast: {}, missing: [], lostAtSwarmMs: new Map(), t0SwarmMs: null }),
 });
 
@@ -145,7 +153,7 @@ describe('the aggregate', () => {
   it('is the same for late, reordered and repeated windows', () => {
     fc.assert(
       fc.property(deliveries, fc.constantFrom(4, 16, 3600), ({ tidy, untidy }, pointsMax) => {
-        expect(readingOf(fold(untidy, pointsMax))).toEqual(readingOf(fold(tidy, pointsMax)));
+        expect(snapshotOf(aggregateOf(untidy, pointsMax))).toEqual(snapshotOf(aggregateOf(tidy, pointsMax)));
       }),
       { numRuns: 150 },
     );
@@ -154,7 +162,7 @@ describe('the aggregate', () => {
   it('counts every sample of winning claims once, and none of losing ones', () => {
     fc.assert(
       fc.property(deliveries, ({ tidy, untidy }) => {
-        const aggregate = fold(untidy, 3600);
+        const aggregate = aggregateOf(untidy, 3600);
         let started = 0;
         let discarded = 0;
         let samples = 0;
@@ -166,9 +174,9 @@ describe('the aggregate', () => {
           }
           for (const [group, recorded] of Object.entries(part.durations ?? {})) if (!losing.has(group)) samples += recorded.length;
         }
-        const trend = select(aggregate, 'http_req_duration', {});
+        const trend = selectMetric(aggregate, 'http_req_duration', {});
         expect(trend?.kind === 'trend' ? trend.histogram.count : 0).toBe(samples);
-        expect(select(aggregate, 'ep_started', {}) ?? { sum: 0 }).toMatchObject({ sum: started });
+        expect(selectMetric(aggregate, 'ep_started', {}) ?? { sum: 0 }).toMatchObject({ sum: started });
         expect(aggregate.discarded.started).toBe(discarded);
       }),
       { numRuns: 80 },
@@ -178,10 +186,10 @@ describe('the aggregate', () => {
   it('limits the number of points for any clocks, and loses no sum when the step widens', () => {
     fc.assert(
       fc.property(deliveries, ({ tidy }) => {
-        const aggregate = fold(tidy, 4);
+        const aggregate = aggregateOf(tidy, 4);
         const sums = timelineReport(aggregate, 0).metrics.filter(({ metric }) => metric === 'bytes');
         const inTimeline = sums.flatMap(({ perS }) => perS).reduce<number>((sum, perS) => sum + (perS ?? 0) * aggregate.timeline.stepS, 0);
-        const whole = select(aggregate, 'bytes', {});
+        const whole = selectMetric(aggregate, 'bytes', {});
         expect(aggregate.timeline.points.size).toBeLessThanOrEqual(4);
         expect(inTimeline).toBeCloseTo(whole?.kind === 'counter' ? whole.sum : 0, 6);
       }),
@@ -193,7 +201,7 @@ describe('the aggregate', () => {
     const windows = [1, 2, 3, 4].map((number) => makeWindow({ number, startMs: number === 1 ? 9e8 : 1000 * number }));
     for (const order of [windows, [...windows].reverse()]) {
       const aggregate = createAggregate({ isWinner: () => true });
-      for (const window of order) absorb(aggregate, 'a', window);
+      for (const window of order) addWindowToAggregate(aggregate, 'a', window);
       expect(aggregate.newestStartMs).toBe(4000);
       const missing = [{ node: 'a', from: 5, to: null }];
       expect(gapsOf(aggregate, { windowLast: {}, missing, lostAtSwarmMs: new Map([['a', 12_000]]), t0SwarmMs: null })).toMatchObject([
@@ -206,8 +214,8 @@ describe('the aggregate', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     for (const [number, tainted] of [[1], [2, LOST_PART.worker], [3, 'worker silent'], [4, LOST_PART.node]] as const) {
       const window = { number, tainted: tainted === undefined ? [] : [tainted] };
-      absorb(aggregate, 'a', makeWindow({ ...window, load: [{ started: 1 }] }));
-      absorb(aggregate, 'seed', makeWindow(window));
+      addWindowToAggregate(aggregate, 'a', makeWindow({ ...window, load: [{ started: 1 }] }));
+      addWindowToAggregate(aggregate, 'seed', makeWindow(window));
     }
     const part = { node: 'a', seconds: 1, isPart: true };
     expect(gapsOf(aggregate, { windowLast: {}, missing: [], lostAtSwarmMs: new Map(), t0SwarmMs: null })).toEqual([
@@ -218,7 +226,7 @@ describe('the aggregate', () => {
 
   it('detects that an earlier decision on a claim no longer holds', () => {
     const aggregate = createAggregate({ isWinner: () => true });
-    absorb(aggregate, 'node-a', makeWindow({ number: 1, load: [{ claims: ['3.0'] }] }));
+    addWindowToAggregate(aggregate, 'node-a', makeWindow({ number: 1, load: [{ claims: ['3.0'] }] }));
     expect(hasStaleClaims(aggregate, () => true)).toBe(false);
     expect(hasStaleClaims(aggregate, (claimId, node) => !(claimId === '3.0' && node === 'node-a'))).toBe(true);
   });
@@ -241,7 +249,7 @@ describe('windows', () => {
         bytes[at % bytes.length] = byte;
         const decoded = decodeWindow(bytes);
         // Any window that is still accepted must be safe to aggregate.
-        if (decoded.ok) absorb(createAggregate({ isWinner: () => true }), 'node-a', decoded.value);
+        if (decoded.ok) addWindowToAggregate(createAggregate({ isWinner: () => true }), 'node-a', decoded.value);
       }),
       { numRuns: 400 },
     );

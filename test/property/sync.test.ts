@@ -4,22 +4,22 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
-import { receive } from '../../node/core/append.ts';
-import { BOUNDS, DEFAULT_TIMING } from '../../node/core/config.ts';
+import { receiveEntries } from '../../node/core/append.ts';
+import { CORE_LIMITS, DEFAULT_TIMING } from '../../node/core/config.ts';
 import { noEffects } from '../../node/core/events.ts';
 import type { Entry, NodeId } from '../../node/core/messages.ts';
 import { createNode } from '../../node/core/node.ts';
-import { askMore, onSyncMessage } from '../../node/core/sync.ts';
+import { onSyncMessage, requestMore } from '../../node/core/sync.ts';
 import { entrySetDigest, viewDigest } from '../../node/core/view.ts';
 import { chains, SEED } from '../support/core-arbitraries.ts';
-import { createScribe } from '../support/scribe.ts';
+import { createLogBuilder } from '../support/scribe.ts';
 import { configOf, sealForTests } from '../support/story.ts';
 import { createSyncNet, type SyncNet } from '../support/sync-net.ts';
 
 const NAMES = ['ann', 'bob', 'cid', 'dan', 'eve'];
 const IDLE_MS = DEFAULT_TIMING.syncIdleMs;
 /** The neighbors that a node chose, including nonexistent ones, plus the nodes that chose it. */
-const NEIGHBOURS = BOUNDS.neighboursMax + NAMES.length;
+const NEIGHBORS = CORE_LIMITS.neighborsMax + NAMES.length;
 const bounded = { seed: SEED, numRuns: 100 };
 
 const digestsOf = (net: SyncNet): string[] => [
@@ -54,7 +54,7 @@ describe('anti-entropy', () => {
         expect(entries).toBeLessThanOrEqual(logs.flat().length * size * 2);
         net.run(2 * IDLE_MS);
         expect(net.counts.entries).toBe(entries);
-        expect(net.counts.messages - messages).toBeLessThanOrEqual(3 * size * NEIGHBOURS);
+        expect(net.counts.messages - messages).toBeLessThanOrEqual(3 * size * NEIGHBORS);
       }),
       bounded,
     );
@@ -75,7 +75,7 @@ describe('anti-entropy', () => {
   });
 
   it('transfers logs that are larger than one message', () => {
-    const scribe = createScribe();
+    const scribe = createLogBuilder();
     for (const author of ['x', 'y']) {
       scribe.hello(author);
       for (let index = 0; index < 700; index++) scribe.write(author, 'done', { windowLast: index, teardownFailures: 0 });
@@ -87,13 +87,13 @@ describe('anti-entropy', () => {
   });
 
   it('does not request entries again that are in flight when an earlier response arrives', () => {
-    const scribe = createScribe();
+    const scribe = createLogBuilder();
     const [first] = [scribe.hello('x'), scribe.hello('y')];
     const state = createNode(configOf('ann', 3), 0);
     for (const author of ['x', 'y'])
       onSyncMessage(state, noEffects(), 'bob', { type: 'have', have: { [author]: 1 }, digest: 1, full: false });
     const effects = noEffects();
-    askMore(state, effects, 'bob', receive(state, effects, [first], 'bob'), 1);
+    requestMore(state, effects, 'bob', receiveEntries(state, effects, [first], 'bob'), 1);
     expect(effects.send).toEqual([]);
   });
 
@@ -115,7 +115,7 @@ describe('anti-entropy', () => {
 describe('messages', () => {
   /** Each node starts with its own hello and knows only the first node. All nodes must learn of all others. */
   function messagesPerNode(size: number): { mean: number; busiest: number } {
-    const scribe = createScribe();
+    const scribe = createLogBuilder();
     const nodes = Array.from({ length: size }, (_, index) => `node-${index}`);
     const logs = Object.fromEntries(nodes.map((node) => [node, [scribe.hello(node)]]));
     const net = createSyncNet(logs, (node) => (node === nodes[0] ? [] : nodes.slice(0, 1)));
@@ -136,7 +136,7 @@ describe('messages', () => {
 
 describe('a seed', () => {
   function joined(size: number): SyncNet {
-    const scribe = createScribe();
+    const scribe = createLogBuilder();
     const nodes = Array.from({ length: size }, (_, index) => `node-${index}`);
     const logs = Object.fromEntries(nodes.map((node) => [node, [scribe.hello(node, { addresses: [`/dns/${node}`] })]]));
     return createSyncNet(logs, (node) => (node === 'node-0' ? [] : ['node-0']));
@@ -156,7 +156,7 @@ describe('a seed', () => {
   it('is not a neighbor of every joiner once the swarm has formed', () => {
     const net = joined(100);
     net.run(8 * IDLE_MS);
-    expect(net.states.get('node-0')?.sync.peers.size).toBeLessThanOrEqual(3 * BOUNDS.neighboursMax);
+    expect(net.states.get('node-0')?.sync.peers.size).toBeLessThanOrEqual(3 * CORE_LIMITS.neighborsMax);
   });
 
   it('serves joining nodes that cannot reach any other node', () => {

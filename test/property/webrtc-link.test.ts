@@ -6,15 +6,24 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng, type Rng } from '../../node/base/rng.ts';
 import { type OpenSsl, openSsl } from '../../node/media/openssl.ts';
-import { formatCandidate, parseCandidate, parseServerUrl, usableHost } from '../../node/webrtc/link/candidate.ts';
-import { Dtls, fingerprintOf } from '../../node/webrtc/link/dtls.ts';
-import { addressIn } from '../../node/webrtc/link/mdns.ts';
+import { formatCandidate, parseCandidate, parseIceServerUrl, usableHost } from '../../node/webrtc/link/candidate.ts';
+import { DtlsTransport, fingerprintOf } from '../../node/webrtc/link/dtls.ts';
+import { mdnsAddressIn } from '../../node/webrtc/link/mdns.ts';
 import { hmac, randomBytes } from '../../node/webrtc/link/small-crypto.ts';
-import { ATTRIBUTE, decodeStun, encodeStun, errorOf, isAuthentic, numberOf, placeOf, usernameOf } from '../../node/webrtc/link/stun.ts';
+import {
+  ATTRIBUTE,
+  decodeStun,
+  encodeStun,
+  isAuthentic,
+  stunAddressOf,
+  stunErrorOf,
+  stunNumberOf,
+  usernameOf,
+} from '../../node/webrtc/link/stun.ts';
 import { type MasterKey, SrtpReceiver } from '../../node/wire/srtp.ts';
 import { openSslNeed, rtpOf } from '../support/link-lab.ts';
 import { ciphers, createSrtpSender } from '../support/srtp-copies.ts';
-import { TurnedClock } from '../support/turned-clock.ts';
+import { ManualClock } from '../support/turned-clock.ts';
 
 const { QUILT_FUZZ: fuzzTurns } = process.env;
 const turns = Number(fuzzTurns ?? 2_000);
@@ -22,7 +31,7 @@ const seed = fuzzTurns === undefined ? 1 : randomInt(2 ** 31);
 const runs = { seed, numRuns: Math.ceil(turns / 40) };
 
 /** Changes a few bytes, often to values that break length fields, and sometimes truncates or extends the packet. */
-function spoiled(bytes: Uint8Array, rng: Rng): Buffer {
+function mutated(bytes: Uint8Array, rng: Rng): Buffer {
   const copy = Buffer.concat([bytes], rng.below(4) === 0 ? rng.below(bytes.length + 30) : bytes.length);
   for (let count = 1 + rng.below(3); count > 0 && copy.length > 0; count--)
     copy[rng.below(copy.length)] = [0, 255][rng.below(6)] ?? rng.below(256);
@@ -52,7 +61,7 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
         [ATTRIBUTE.priority, number],
       ] as const;
       const message = decodeStun(encodeStun(1, 'f1'.repeat(12), attributes, text))!;
-      expect([usernameOf(message), placeOf(message, ATTRIBUTE.peerAddress), numberOf(message, ATTRIBUTE.priority)]).toEqual([
+      expect([usernameOf(message), stunAddressOf(message, ATTRIBUTE.peerAddress), stunNumberOf(message, ATTRIBUTE.priority)]).toEqual([
         text,
         place,
         number,
@@ -64,14 +73,17 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
 
   it('the response of RFC 5769 is authentic, and no mutation of it is', () => {
     const known = decodeStun(RESPONSE)!;
-    expect([isAuthentic(known, PASSWORD), placeOf(known, ATTRIBUTE.mappedAddress)]).toEqual([true, { host: '192.0.2.1', port: 32853 }]);
+    expect([isAuthentic(known, PASSWORD), stunAddressOf(known, ATTRIBUTE.mappedAddress)]).toEqual([
+      true,
+      { host: '192.0.2.1', port: 32853 },
+    ]);
     const rng = createRng(seed);
     // The fingerprint is removed, because it would reject nearly every mutation.
     const bare = Buffer.from(RESPONSE.subarray(0, -8)).fill(0x34, 3, 4);
     for (let turn = 0; turn < turns; turn++) {
-      const message = decodeStun(spoiled(bare, rng));
+      const message = decodeStun(mutated(bare, rng));
       if (message === null) continue;
-      for (const name of message.attributes.keys()) for (const read of [placeOf, numberOf, errorOf]) read(message, name);
+      for (const name of message.attributes.keys()) for (const read of [stunAddressOf, stunNumberOf, stunErrorOf]) read(message, name);
       if (isAuthentic(message, PASSWORD)) expect(message.attributes).toEqual(known.attributes);
     }
   });
@@ -82,12 +94,12 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
       const line = formatCandidate(type, { ...place, priority });
       expect(parseCandidate(line)).toEqual({ ...place, priority });
       for (let turn = 0; turn < 10; turn++) {
-        const read = parseCandidate(spoiled(Buffer.from(line), rng).toString());
+        const read = parseCandidate(mutated(Buffer.from(line), rng).toString());
         if (read !== null) expect([usableHost(read.host), read.port & 0xffff]).toEqual([read.host, read.port]);
       }
     });
     fc.assert(check, runs);
-    const nobodys = [
+    const unusable = [
       '0.0.0.0',
       '::',
       '224.0.0.1',
@@ -99,7 +111,7 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
       '127.1',
       'a@b',
     ];
-    expect(nobodys.filter(usableHost)).toEqual([]);
+    expect(unusable.filter(usableHost)).toEqual([]);
   });
 
   it.each([
@@ -109,13 +121,13 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
     ['turns:a.test?transport=udp', null],
     ['turn:a.test:70000', null],
     ['turn://a.test', null],
-  ])('%s is parsed', (url, place) => expect(parseServerUrl(url)).toEqual(place));
+  ])('%s is parsed', (url, place) => expect(parseIceServerUrl(url)).toEqual(place));
 
   it('a mutated mDNS response yields a valid address or none', () => {
     const rng = createRng(seed);
     const response = Buffer.from(`0000840000010001000000000161056c6f63616c00001c0001c00c001c00010000000a0010fd${'00'.repeat(14)}01`, 'hex');
-    expect(addressIn(response)).toBe('fd00::1');
-    for (let turn = 0; turn < turns / 4; turn++) expect(addressIn(spoiled(response, rng)) ?? '::').toMatch(/^[\da-f:.]+$/);
+    expect(mdnsAddressIn(response)).toBe('fd00::1');
+    for (let turn = 0; turn < turns / 4; turn++) expect(mdnsAddressIn(mutated(response, rng)) ?? '::').toMatch(/^[\da-f:.]+$/);
   });
 
   it.each(ciphers)('$name accepts no forgery, and stays within the packet', ({ key, maker }) => {
@@ -127,7 +139,7 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
       ['unprotectRtcp', sender.protectRtcp(rtpOf(1, 1, 40))],
     ] as const) {
       for (let turn = 0; turn < turns / 2; turn++) {
-        const forged = spoiled(sealed, rng);
+        const forged = mutated(sealed, rng);
         if (forged.equals(sealed)) continue;
         arena.fill(0xee).set(forged, 50);
         const isRefused = receiver[open](arena, 50, forged.length) < 0;
@@ -145,15 +157,15 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
       const fingerprints = [{ algorithm: 'sha-512', value: fingerprintOf(library.certificate(), 'sha-512') }];
       const innocent = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' });
       for (let turn = 0; turn < runs.numRuns; turn++) {
-        const clock = new TurnedClock(0);
+        const clock = new ManualClock(0);
         const outcomes: (string | MasterKey[] | null)[] = [null, null];
-        const sides: Dtls[] = [0, 1].map((side) => {
+        const sides: DtlsTransport[] = [0, 1].map((side) => {
           const send = (datagram: Uint8Array): void => {
-            const all = rng.below(3) === 0 ? [spoiled(datagram, rng), datagram] : [datagram, spoiled(datagram, rng)];
-            for (const each of all) clock.at(clock.nowMs() + 1, () => sides[1 - side]?.take(each));
+            const all = rng.below(3) === 0 ? [mutated(datagram, rng), datagram] : [datagram, mutated(datagram, rng)];
+            for (const each of all) clock.at(clock.nowMs() + 1, () => sides[1 - side]?.receive(each));
           };
           const carrier = { send, ended: (cause: string) => outcomes.splice(side, 1, cause) };
-          return new Dtls({
+          return new DtlsTransport({
             clock,
             library,
             fingerprints,
@@ -164,12 +176,12 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
           });
         });
         for (const side of sides) side.start();
-        await clock.turn(10);
+        await clock.advance(10);
         const [client, server] = outcomes;
         expect(outcomes).not.toContain(null);
         if (Array.isArray(client) && Array.isArray(server)) expect(client).toEqual(server.toReversed());
         sides[turn % 2]?.close();
-        await clock.turn(10);
+        await clock.advance(10);
         expect(createPublicKey(innocent).type).toBe('public');
       }
     },

@@ -4,10 +4,10 @@
 import { randomInt } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
-import { PROFILES } from '../../node/webrtc/profiles.ts';
+import { PUBLISH_PROFILES } from '../../node/webrtc/profiles.ts';
 import { parseRtcp } from '../../node/wire/rtcp.ts';
-import { readFeedback, writeArrivals, writeNacks } from '../../node/wire/rtcp-feedback.ts';
-import { createLine } from '../support/webrtc-line.ts';
+import { readFeedback, writeNacks, writeTransportFeedback } from '../../node/wire/rtcp-feedback.ts';
+import { createSimulatedLink } from '../support/webrtc-line.ts';
 
 /** `npm run fuzz` runs many more iterations, with a new seed each time. */
 const { QUILT_FUZZ: fuzzTurns = '' } = process.env;
@@ -15,13 +15,13 @@ const seed = fuzzTurns === '' ? 4585 : randomInt(1e6);
 const turns = Number(fuzzTurns || 10_000);
 const between = { from: 1, about: 2 };
 
-function heard(bytes: Uint8Array): number[][] {
-  const said: number[][] = [];
-  const note = (...numbers: number[]): void => void said.push(numbers);
+function parsedFeedback(bytes: Uint8Array): number[][] {
+  const reported: number[][] = [];
+  const note = (...numbers: number[]): void => void reported.push(numbers);
   const parsed = parseRtcp(bytes, 'reduced');
   for (const part of parsed.ok ? parsed.packets : [])
     if (part.type === 'unknown') readFeedback(part, { nack: note, keyRequest: note, rateLimit: note, arrival: note });
-  return said;
+  return reported;
 }
 
 describe(`seed ${seed}`, { timeout: 30_000 + turns }, () => {
@@ -35,21 +35,23 @@ describe(`seed ${seed}`, { timeout: 30_000 + turns }, () => {
         ...Array.from({ length: rng.below(120) }, (_, at) => (rng.below(4) === 0 ? Number.NaN : 9_000 + at + rng.below(400) / 4)),
         9_500,
       ];
-      const end = writeArrivals(out, 0, between, { number: turn, first, count: timesMs.length, timesMs });
-      expect(heard(out.subarray(0, end))).toEqual(timesMs.map((atMs, at) => [(first + at) & 0xffff, atMs]));
+      const end = writeTransportFeedback(out, 0, between, { number: turn, first, count: timesMs.length, timesMs });
+      expect(parsedFeedback(out.subarray(0, end))).toEqual(timesMs.map((atMs, at) => [(first + at) & 0xffff, atMs]));
       const missing = timesMs.flatMap((atMs, at) => (Number.isNaN(atMs) ? [first + at] : []));
-      expect(heard(out.subarray(0, writeNacks(out, 0, between, missing)))).toEqual(missing.map((sequence) => [2, sequence & 0xffff]));
+      expect(parsedFeedback(out.subarray(0, writeNacks(out, 0, between, missing)))).toEqual(
+        missing.map((sequence) => [2, sequence & 0xffff]),
+      );
     }
   });
 
   it('run-length chunks and one-bit vectors from other implementations are parsed', () => {
     const bytes = Buffer.from('8fcd0006 00000001 00000002 0007 0004 000001 00 2002 9000 04 08 0c 00'.replaceAll(' ', ''), 'hex');
-    expect(heard(bytes).flat()).toEqual([7, 65, 8, 67, 9, Number.NaN, 10, 70]);
+    expect(parsedFeedback(bytes).flat()).toEqual([7, 65, 8, 67, 9, Number.NaN, 10, 70]);
   });
 
   it('mutated packets never produce invalid metric values', async () => {
     for (let round = 0; round < turns / 2_000; round++) {
-      const { publisher, viewer, sent, shape, play, connect, nowMs } = createLine(PROFILES['camera-360p']);
+      const { publisher, viewer, sent, shape, play, connect, nowMs } = createSimulatedLink(PUBLISH_PROFILES['camera-360p']);
       await connect();
       shape.extraMs = () => (rng.below(20) === 0 ? Number.POSITIVE_INFINITY : 0);
       play(1_000);
@@ -73,7 +75,7 @@ describe(`seed ${seed}`, { timeout: 30_000 + turns }, () => {
   it('mutated descriptions are either rejected with a cause or used', async () => {
     const words = ['', '0', '255', '99999999999', '-1', '__proto__', 'rtx', 'audio', '\r\nm=', 'x'.repeat(300), 'é'];
     for (let turn = 0; turn < turns / 100; turn++) {
-      const { publisher, viewer, play, connect } = createLine(PROFILES['camera-720p-simulcast']);
+      const { publisher, viewer, play, connect } = createSimulatedLink(PUBLISH_PROFILES['camera-720p-simulcast']);
       await connect((sdp) => sdp.replace(/\w+/g, (word) => (rng.below(80) === 0 ? words[rng.below(words.length)]! : word)));
       play(150);
       for (const { failures } of [publisher, viewer]) expect(failures.join()).toMatch(/^(sdp-[\w-]+)?$/);

@@ -3,9 +3,9 @@
 import { randomInt } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
-import { PICTURE_FORMATS } from '../../node/wire/pictures/formats.ts';
-import { PICTURE_PAYLOAD_BYTES } from '../../node/wire/pictures/types.ts';
-import { CODECS, HEIGHTS, keyHeightOf, payloadsOf, pictureOf } from '../support/pictures.ts';
+import { VIDEO_PAYLOAD_FORMATS } from '../../node/wire/pictures/formats.ts';
+import { VIDEO_PAYLOAD_BYTES } from '../../node/wire/pictures/types.ts';
+import { CODECS, frameOf, HEIGHTS, keyHeightOf, payloadsOf } from '../support/pictures.ts';
 
 /** `npm run fuzz` runs many more iterations, with a new seed each time. */
 const { QUILT_FUZZ: fuzzTurns = '' } = process.env;
@@ -15,15 +15,15 @@ describe.each(CODECS)(`%s, seed ${seed}`, (codec) => {
   it('has the requested size, in packets of equal size, and recognizes its own key frames', () => {
     const rng = createRng(seed);
     for (let turn = 0; turn < 100; turn++) {
-      const bytes = turn % 3 === 0 ? rng.below(20_000) : rng.below(4) * PICTURE_PAYLOAD_BYTES + rng.below(3);
-      const picture = pictureOf({ height: HEIGHTS[turn % 4]!, bytes, number: rng.uint32(), sinceKey: rng.below(5), isLayered: turn < 50 });
+      const bytes = turn % 3 === 0 ? rng.below(20_000) : rng.below(4) * VIDEO_PAYLOAD_BYTES + rng.below(3);
+      const picture = frameOf({ height: HEIGHTS[turn % 4]!, bytes, number: rng.uint32(), sinceKey: rng.below(5), isLayered: turn < 50 });
       const payloads = payloadsOf(codec, picture);
       const sizes = payloads.map(({ length }) => length);
       const isKey = picture.sinceKey === 0;
       const bytesMin = Buffer.concat(payloadsOf(codec, { ...picture, bytes: 0 })).length;
       expect(Buffer.concat(payloads).length).toBe(Math.max(bytes, bytesMin));
       expect(Buffer.concat(payloads).equals(Buffer.concat(payloadsOf(codec, picture, 0)))).toBe(true);
-      expect(Math.max(...sizes)).toBeLessThanOrEqual(PICTURE_PAYLOAD_BYTES);
+      expect(Math.max(...sizes)).toBeLessThanOrEqual(VIDEO_PAYLOAD_BYTES);
       if (!(isKey && codec === 'H264')) expect(sizes.slice(0, -1).filter((size) => size !== Math.max(...sizes))).toEqual([]);
       expect(payloads.map((payload) => keyHeightOf(codec, payload))).toEqual(
         sizes.map((_, index) => (isKey && index === 0 ? picture.height : -1)),
@@ -34,7 +34,7 @@ describe.each(CODECS)(`%s, seed ${seed}`, (codec) => {
   // The timeout only catches a parser that hangs.
   it('returns a plausible height or none for garbage, regardless of the surrounding bytes', { timeout: 3_600_000 }, () => {
     const rng = createRng(seed);
-    const sound = payloadsOf(codec, pictureOf({ bytes: 200, isLayered: true }))[0]!;
+    const sound = payloadsOf(codec, frameOf({ bytes: 200, isLayered: true }))[0]!;
     const signs = new Set<number>();
     for (let turn = Number(fuzzTurns || 5_000); turn > 0; turn--) {
       const payload = Buffer.alloc(rng.below(80), sound);
@@ -44,7 +44,7 @@ describe.each(CODECS)(`%s, seed ${seed}`, (codec) => {
       around.set(payload, 7);
       const height = keyHeightOf(codec, payload);
       const isPossible = Number.isInteger(height) && height >= -1 && height <= 65_536;
-      if (!isPossible || PICTURE_FORMATS[codec].keyHeight(around, 7, 7 + payload.length) !== height)
+      if (!isPossible || VIDEO_PAYLOAD_FORMATS[codec].keyHeight(around, 7, 7 + payload.length) !== height)
         expect.fail(`${height} of ${payload.toString('hex')}`);
       signs.add(Math.sign(height));
     }

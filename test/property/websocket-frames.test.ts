@@ -3,7 +3,14 @@
 
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { clientFrame, isBreach, OPCODE, type Room, readFrames, type Unfinished } from '../../node/wire/websocket.ts';
+import {
+  clientFrame,
+  type FrameParserState,
+  isFrameViolation,
+  OPCODE,
+  type ReassemblyBudget,
+  readFrames,
+} from '../../node/wire/websocket.ts';
 
 function serverFrame(opcode: number, payload: Buffer, isFinal = true): Buffer {
   const { length } = payload;
@@ -16,9 +23,9 @@ function serverFrame(opcode: number, payload: Buffer, isFinal = true): Buffer {
 }
 
 /** Returns the events that the chunks produce, and the memory that is in use afterward. */
-function hear(pieces: readonly Buffer[], messageBytesMax = 1_000_000, bytesMax = 1_000_000) {
+function parseChunks(chunks: readonly Buffer[], messageBytesMax = 1_000_000, bytesMax = 1_000_000) {
   const heard: string[] = [];
-  const room: Room = { bytes: 0, bytesMax };
+  const budget: ReassemblyBudget = { bytes: 0, bytesMax };
   const sink = {
     isClosed: false,
     onMessage: (data: Buffer) => void heard.push(`message ${data.toString('latin1')}`),
@@ -29,13 +36,13 @@ function hear(pieces: readonly Buffer[], messageBytesMax = 1_000_000, bytesMax =
       this.isClosed = true;
     },
   };
-  let unfinished: Unfinished | null = null;
-  for (const piece of pieces) {
-    const state = readFrames(piece, unfinished, { sink, messageBytesMax, room });
-    if (isBreach(state)) return { heard: [...heard, `breach ${state.code}`], room, unfinished: null };
+  let unfinished: FrameParserState | null = null;
+  for (const chunk of chunks) {
+    const state = readFrames(chunk, unfinished, { sink, messageBytesMax, budget });
+    if (isFrameViolation(state)) return { heard: [...heard, `breach ${state.code}`], room: budget, unfinished: null };
     unfinished = state;
   }
-  return { heard, room, unfinished };
+  return { heard, room: budget, unfinished };
 }
 
 const text = (length: number): Buffer => Buffer.alloc(length, 'abc');
@@ -64,13 +71,13 @@ it('parses the same way in any chunks', () => {
   fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 700 }), { maxLength: 12 }), (cuts) => {
       const places = [0, ...cuts.map((cut) => (cut < 400 ? cut : cut * 100)).sort((one, other) => one - other), whole.length];
-      const { heard, room, unfinished } = hear(places.slice(1).map((end, index) => whole.subarray(places[index], end)));
+      const { heard, room, unfinished } = parseChunks(places.slice(1).map((end, index) => whole.subarray(places[index], end)));
       expect(heard).toEqual(expected);
       expect([room.bytes, unfinished]).toEqual([0, null]);
     }),
     { numRuns: 100 },
   );
-  expect(hear([...whole].slice(0, 260).map((byte) => Buffer.from([byte]))).heard).toEqual(expected.slice(0, 3));
+  expect(parseChunks([...whole].slice(0, 260).map((byte) => Buffer.from([byte]))).heard).toEqual(expected.slice(0, 3));
 });
 
 it.each<[string, Buffer[], number]>([
@@ -88,15 +95,15 @@ it.each<[string, Buffer[], number]>([
   ['a message that is too large', [serverFrame(OPCODE.text, text(1_001)).subarray(0, 10)], 1009],
   ['fragments that are too large', [serverFrame(OPCODE.text, text(600), false), serverFrame(OPCODE.continuation, text(600))], 1009],
   ['a length beyond the safe integers', [Buffer.from([0x82, 127, ...Array(8).fill(0xff)])], 1009],
-])('closes on %s', (_name, pieces, code) => {
-  const { heard, room } = hear(pieces, 1_000);
+])('closes on %s', (_name, chunks, code) => {
+  const { heard, room } = parseChunks(chunks, 1_000);
   expect([heard.at(-1), room.bytes]).toEqual([`breach ${code}`, 0]);
 });
 
 it('limits the memory for incomplete frames', () => {
   const half = serverFrame(OPCODE.binary, text(900)).subarray(0, 20);
-  expect(hear([half], 1_000, 800)).toMatchObject({ heard: ['breach 1009'], room: { bytes: 0 } });
-  const { room, unfinished } = hear([half], 1_000, 1_000);
+  expect(parseChunks([half], 1_000, 800)).toMatchObject({ heard: ['breach 1009'], room: { bytes: 0 } });
+  const { room, unfinished } = parseChunks([half], 1_000, 1_000);
   expect(room.bytes).toBe(900);
   unfinished?.release();
   expect(room.bytes).toBe(0);
@@ -105,20 +112,20 @@ it('limits the memory for incomplete frames', () => {
 it('releases memory with each message, even if no chunk ends at a message boundary', () => {
   const message = Buffer.concat([serverFrame(OPCODE.text, text(100), false), serverFrame(OPCODE.continuation, text(100))]);
   const shifted = Buffer.concat([message.subarray(50), message.subarray(0, 50)]);
-  const { heard, room } = hear([message.subarray(0, 50), ...Array(20).fill(shifted)], 1_000, 1_000);
+  const { heard, room } = parseChunks([message.subarray(0, 50), ...Array(20).fill(shifted)], 1_000, 1_000);
   expect([heard, room.bytes]).toEqual([Array(20).fill(`message ${text(100)}${text(100)}`), 100]);
 });
 
 it('stores no empty fragments', () => {
   const empty = Array(100).fill(serverFrame(OPCODE.continuation, text(0), false));
-  expect(hear([serverFrame(OPCODE.text, text(0), false), ...empty]).unfinished?.fragments).toHaveLength(0);
+  expect(parseChunks([serverFrame(OPCODE.text, text(0), false), ...empty]).unfinished?.fragments).toHaveLength(0);
 });
 
 it('survives garbage', () => {
   fc.assert(
-    fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 8 }), (pieces) => {
-      const { room, unfinished } = hear(
-        pieces.map((piece) => Buffer.from(piece)),
+    fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 8 }), (chunks) => {
+      const { room, unfinished } = parseChunks(
+        chunks.map((chunk) => Buffer.from(chunk)),
         5_000,
       );
       unfinished?.release();

@@ -5,28 +5,28 @@
 import { expect, it } from 'vitest';
 import { runSeed } from '../../tools/sim/run-seed.ts';
 import type { FaultSpec } from '../../tools/sim/spec.ts';
-import type { World } from '../../tools/sim/world.ts';
-import { calmSpec, fault } from './calm-spec.ts';
+import type { SimWorld } from '../../tools/sim/world.ts';
+import { fault, faultFreeSpec } from './calm-spec.ts';
 
 const LOAD_MS = 10_000;
 const AWAY_MS = 20_000;
 /** T0 is at about 6 s, and the plan lasts 30 s. */
 const NEAR_END_MS = 32_000;
 
-interface Played {
+interface SimulationResult {
   readonly exits: readonly (string | null)[];
   readonly failure: string | null;
   readonly elections: number;
 }
 
 /** Simulates an otherwise fault-free cluster whose first node carries no load, like a seed. */
-function play(strike: FaultSpec, seed: number, { isLedBySeed = false } = {}): Played {
-  const calm = calmSpec({ faults: [strike], healMs: strike.atMs + strike.durationMs });
+function simulate(injected: FaultSpec, seed: number, { isLedBySeed = false } = {}): SimulationResult {
+  const calm = faultFreeSpec({ faults: [injected], healMs: injected.atMs + injected.durationMs });
   const nodes = calm.nodes.map((node, index) => (index === 0 ? { ...node, role: 'witness' as const } : { ...node, voter: !isLedBySeed }));
   const spec = { ...calm, seed, nodes, expectNodes: calm.expectNodes - 1, expectWitnesses: 1, isLedBySeed };
-  let world: World | undefined;
+  let world: SimWorld | undefined;
   const watch = {
-    event: <Event>(event: Event, _node: unknown, seen: World): Event => {
+    event: <Event>(event: Event, _node: unknown, seen: SimWorld): Event => {
       world = seen;
       return event;
     },
@@ -37,7 +37,7 @@ function play(strike: FaultSpec, seed: number, { isLedBySeed = false } = {}): Pl
 
 it('a busy machine causes no election if the seed leads: the run is slower, and ends as planned', () => {
   for (let seed = 1; seed <= 12; seed++) {
-    const { exits, failure, elections } = play(fault('sigstop', LOAD_MS, 0, 5_000), seed, { isLedBySeed: true });
+    const { exits, failure, elections } = simulate(fault('sigstop', LOAD_MS, 0, 5_000), seed, { isLedBySeed: true });
     expect(failure, `seed ${seed}`).toBeNull();
     expect(new Set(exits), `seed ${seed}`).toEqual(new Set(['pass']));
     expect(elections, `seed ${seed}`).toBe(1);
@@ -49,9 +49,9 @@ it.each<[string, FaultSpec]>([
   ['a stalled load node', fault('sigstop', LOAD_MS, 3, AWAY_MS)],
   ['a seed that was cut off', fault('isolate', LOAD_MS, 0, AWAY_MS)],
   ['a seed that was stalled when the run ended', fault('sigstop', NEAR_END_MS, 0, 9_000)],
-])('%s returns and receives the verdict', (_, strike) => {
+])('%s returns and receives the verdict', (_, injected) => {
   for (let seed = 1; seed <= 12; seed++) {
-    const { exits, failure } = play(strike, seed);
+    const { exits, failure } = simulate(injected, seed);
     expect(failure, `seed ${seed}`).toBeNull();
     expect(new Set(exits), `seed ${seed}`).toEqual(new Set(['pass']));
   }

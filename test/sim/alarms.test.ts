@@ -8,8 +8,8 @@ import type { Entry } from '../../node/core/messages.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { runSeed } from '../../tools/sim/run-seed.ts';
 import type { SimSpec } from '../../tools/sim/spec.ts';
-import type { Sabotage, SimNode, World } from '../../tools/sim/world.ts';
-import { calmSpec, fault } from './calm-spec.ts';
+import type { Sabotage, SimNode, SimWorld } from '../../tools/sim/world.ts';
+import { fault, faultFreeSpec } from './calm-spec.ts';
 
 interface Bug {
   readonly name: string;
@@ -22,28 +22,31 @@ const withTiming = (config: NodeConfig, timing: Partial<NodeConfig['timing']>): 
   ...config,
   timing: { ...config.timing, ...timing },
 });
-const isPast = (world: World, ms: number): boolean => world.agenda.nowMs > ms;
+const isPast = (world: SimWorld, ms: number): boolean => world.eventQueue.nowMs > ms;
 
 /** Keeps the header and hash but changes the content, so that the state depends on more than the set of entries. */
-function forget(entry: Entry, world: World): Entry {
+function forget(entry: Entry, world: SimWorld): Entry {
   if (entry.kind !== 'claim') return entry;
   const changed = { ...entry, body: { ...entry.body, claims: [] } } as Entry;
   world.sealed.add(changed);
   return changed;
 }
 
-const crashed = calmSpec({ faults: [fault('crash-for-good', 12_000, 3)], healMs: 30_000 });
+const crashed = faultFreeSpec({ faults: [fault('crash-for-good', 12_000, 3)], healMs: 30_000 });
 /** The node's last seconds were recorded but never delivered. */
-const cutOffAndCrashed = calmSpec({ faults: [fault('isolate', 9_000, 3, 10_000), fault('crash-for-good', 12_500, 3)], healMs: 30_000 });
-const stopped = calmSpec({ faults: [fault('sigstop', 12_000, 3, 20_000)], healMs: 34_000 });
-const isolated = calmSpec({ faults: [fault('isolate', 12_000, 3, 20_000)], healMs: 34_000 });
+const cutOffAndCrashed = faultFreeSpec({
+  faults: [fault('isolate', 9_000, 3, 10_000), fault('crash-for-good', 12_500, 3)],
+  healMs: 30_000,
+});
+const stopped = faultFreeSpec({ faults: [fault('sigstop', 12_000, 3, 20_000)], healMs: 34_000 });
+const isolated = faultFreeSpec({ faults: [fault('isolate', 12_000, 3, 20_000)], healMs: 34_000 });
 
 /** A coordinator that treats silence as acknowledgment: on every tick, some node appears to have responded to its last heartbeat. */
-function selfAssured(event: NodeEvent, node: SimNode, world: World): NodeEvent {
+function selfAssured(event: NodeEvent, node: SimNode, world: SimWorld): NodeEvent {
   const leader = node.state?.leader ?? null;
   if (event.type !== 'tick' || leader === null || !isPast(world, 12_000)) return event;
   const others = world.nodes.map(({ id }) => id).filter((id) => id !== node.id);
-  const from = others.sort((one, other) => (leader.echoedMs.get(one) ?? 0) - (leader.echoedMs.get(other) ?? 0))[0]!;
+  const from = others.sort((one, other) => (leader.ackedMs.get(one) ?? 0) - (leader.ackedMs.get(other) ?? 0))[0]!;
   return {
     type: 'message',
     nowMs: 0,
@@ -53,7 +56,7 @@ function selfAssured(event: NodeEvent, node: SimNode, world: World): NodeEvent {
 }
 
 /** The last endpoint shard of the plan. */
-const lastShard = (world: World): number => world.spec.plan.shards.length - 1;
+const lastShard = (world: SimWorld): number => world.spec.plan.shards.length - 1;
 
 const withReasons = (summary: Summary, reasons: Summary['verdict']['reasons']): Summary => ({
   ...summary,
@@ -81,7 +84,7 @@ function withStarted(summary: Summary, by: number): Summary {
 }
 
 /** A shard cannot begin before its node is instructed to run it, which happens only moments before T0. */
-const withLateShards = (spec: ReturnType<typeof calmSpec>) => ({
+const withLateShards = (spec: ReturnType<typeof faultFreeSpec>) => ({
   ...spec,
   plan: { ...spec.plan, shards: spec.plan.shards.map((shard) => ({ ...shard, startMs: shard.startMs + 3_000 })) },
 });
@@ -89,25 +92,25 @@ const withLateShards = (spec: ReturnType<typeof calmSpec>) => ({
 const BUGS: readonly Bug[] = [
   {
     name: 'every node considers itself the founder',
-    spec: calmSpec(),
+    spec: faultFreeSpec(),
     sabotage: { config: (config) => ({ ...config, founder: config.self }) },
     alarm: /^P1: .* both act in term 1/,
   },
   {
     name: 'a coordinator trusts its lease ten times too long',
-    spec: calmSpec({ faults: [fault('isolate', 12_000, 'coordinator', 20_000)], healMs: 34_000 }),
+    spec: faultFreeSpec({ faults: [fault('isolate', 12_000, 'coordinator', 20_000)], healMs: 34_000 }),
     sabotage: { config: (config) => withTiming(config, { leaseMs: 25_000, graceMs: 60_000 }) },
     alarm: /^P1: .*acknowledgements within the lease/,
   },
   {
     name: 'a coordinator treats silence as acknowledgment',
-    spec: calmSpec({ faults: [fault('isolate', 12_000, 'coordinator', 20_000)], healMs: 34_000 }),
+    spec: faultFreeSpec({ faults: [fault('isolate', 12_000, 'coordinator', 20_000)], healMs: 34_000 }),
     sabotage: { event: selfAssured },
     alarm: /^P1: .* act at the same time/,
   },
   {
     name: 'one node applies an entry differently',
-    spec: calmSpec(),
+    spec: faultFreeSpec(),
     sabotage: {
       event: (event, node, world) => {
         if (node.index !== 2) return event;
@@ -122,7 +125,7 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: "one node permanently loses another's later entries",
-    spec: calmSpec({ healMs: 5_000 }),
+    spec: faultFreeSpec({ healMs: 5_000 }),
     sabotage: {
       event: (event, node) => {
         const strip = (entries: readonly Entry[]): Entry[] => entries.filter((entry) => entry.author !== 'n03' || entry.seq < 3);
@@ -152,7 +155,7 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'a shard is claimed twice',
-    spec: calmSpec(),
+    spec: faultFreeSpec(),
     sabotage: {
       effects: (effects, _event, node) => {
         const claim = effects.persist.find((entry) => entry.kind === 'claim');
@@ -165,7 +168,7 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'one shard is silently never started',
-    spec: calmSpec(),
+    spec: faultFreeSpec(),
     sabotage: {
       effects: (effects, _event, _node, world) => ({
         ...effects,
@@ -176,7 +179,7 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'a run starts three seconds early on one node',
-    spec: withLateShards(calmSpec()),
+    spec: withLateShards(faultFreeSpec()),
     sabotage: {
       effects: (effects, _event, node) => {
         for (const start of effects.start) if (start.what === 'load' && node.index === 1) (start as { t0Ms: number }).t0Ms -= 3_000;
@@ -187,7 +190,7 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'a lease is shorter than the stall that it must outlast',
-    spec: calmSpec({ faults: [fault('sigstop', 12_000, 'coordinator', 9_000)], healMs: 21_000, isHarmless: true }),
+    spec: faultFreeSpec({ faults: [fault('sigstop', 12_000, 'coordinator', 9_000)], healMs: 21_000, isHarmless: true }),
     sabotage: { config: (config) => withTiming(config, { ownerLeaseMs: 6_000 }) },
     alarm: /^P4: shard \d+ stopped early on n\d+, and all that happened was sigstop/,
   },
@@ -202,7 +205,7 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'a node never exits',
-    spec: calmSpec(),
+    spec: faultFreeSpec(),
     sabotage: {
       effects: (effects, _event, node) => {
         if (node.index !== 2 || node.state === null || !node.state.exited) return effects;
@@ -214,7 +217,7 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'no node gives up without a coordinator',
-    spec: calmSpec({ faults: [fault('isolate', 12_000, 3, 80_000)], healMs: 90_000 }),
+    spec: faultFreeSpec({ faults: [fault('isolate', 12_000, 3, 80_000)], healMs: 90_000 }),
     sabotage: { config: (config) => withTiming(config, { graceMs: 300_000 }) },
     alarm: /^P5: n03 is still running \d+ ms after its last contact with a coordinator/,
   },
@@ -226,7 +229,7 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'no node waits for the verdict',
-    spec: calmSpec({ healMs: 5_000 }),
+    spec: faultFreeSpec({ healMs: 5_000 }),
     sabotage: { event: (event) => (event.type === 'judged' ? null : event) },
     alarm: /^P5: .*the run ended without a verdict/,
   },
@@ -238,7 +241,7 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'windows are acknowledged and not stored',
-    spec: calmSpec(),
+    spec: faultFreeSpec(),
     sabotage: {
       replica: (effects, world) =>
         isPast(world, 12_000) ? { ...effects, write: effects.write.map((batch) => ({ ...batch, groups: [] })) } : effects,
@@ -247,13 +250,13 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'windows are stored and not counted',
-    spec: calmSpec(),
+    spec: faultFreeSpec(),
     sabotage: { replica: (effects) => ({ ...effects, count: effects.count.filter(([window]) => window?.frame.number !== 15) }) },
     alarm: /^P6: window \d+ of .* neither in the report/,
   },
   {
     name: 'windows are counted twice',
-    spec: calmSpec(),
+    spec: faultFreeSpec(),
     sabotage: { replica: (effects) => ({ ...effects, count: [...effects.count, ...effects.count] }) },
     alarm: /^P6: .* counts window \d+ of .* twice/,
   },
@@ -276,25 +279,25 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'the report omits a worker that died just before the end',
-    spec: calmSpec({ faults: [fault('worker-crash', 35_000, 3, 1_400)], healMs: 37_500 }),
+    spec: faultFreeSpec({ faults: [fault('worker-crash', 35_000, 3, 1_400)], healMs: 37_500 }),
     sabotage: { summary: withoutReasons },
     alarm: /^P4: \d+ endpoints were lost with their worker, and no reason reports it/,
   },
   {
     name: 'the report lists load as missing that ran',
-    spec: calmSpec(),
+    spec: faultFreeSpec(),
     sabotage: { summary: withFalseReason },
     alarm: /^P4: the report shows missing load of group-\d+ for 9 s, but it was absent for only \d+ ms/,
   },
   {
     name: 'the report counts one endpoint too many',
-    spec: calmSpec(),
+    spec: faultFreeSpec(),
     sabotage: { summary: (summary) => withStarted(summary, 1) },
     alarm: /^P4: the report has \d+ endpoints of group-\d+ started, and \d+ were/,
   },
   {
     name: 'the report counts one endpoint too few',
-    spec: calmSpec(),
+    spec: faultFreeSpec(),
     sabotage: { summary: (summary) => withStarted(summary, -1) },
     alarm: /^P4: 1 endpoints that were started are neither in the report nor discarded/,
   },
@@ -312,13 +315,13 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'unsigned commands are accepted',
-    spec: calmSpec({ faults: [fault('forged-order', 12_000, 2)], healMs: 20_000 }),
-    sabotage: { config: (config) => ({ ...config, verifyOrder: () => true }) },
+    spec: faultFreeSpec({ faults: [fault('forged-order', 12_000, 2)], healMs: 20_000 }),
+    sabotage: { config: (config) => ({ ...config, verifyCommand: () => true }) },
     alarm: /^P7: n02 accepted a command that the operator did not sign/,
   },
   {
     name: 'entries are accepted under the name of a node that did not write them',
-    spec: calmSpec(),
+    spec: faultFreeSpec(),
     sabotage: {
       event: (event, node) => {
         if (node.index !== 2 || event.type !== 'message' || event.message.type !== 'entries') return event;

@@ -3,19 +3,19 @@
 
 import type { Shard } from '../../node/plan/plan-types.ts';
 import { drawPlainSpec } from '../../tools/sim/draw.ts';
-import type { FaultKind, FaultSpec, SimSpec, Target } from '../../tools/sim/spec.ts';
+import type { FaultKind, FaultSpec, SimFaultTarget, SimSpec } from '../../tools/sim/spec.ts';
 
 const DURATION_MS = 30_000;
 
-function firstCalmSeed(): number {
+function firstFaultFreeSeed(): number {
   for (let seed = 1; ; seed++) {
     const { isFaultFree, nodes, expectWitnesses, plan } = drawPlainSpec(seed);
     if (isFaultFree && nodes.length >= 6 && nodes.length <= 9 && expectWitnesses === 0 && plan.shards.length < 60) return seed;
   }
 }
 
-export function calmSpec(changes: Partial<SimSpec> = {}): SimSpec {
-  const spec = drawPlainSpec(firstCalmSeed());
+export function faultFreeSpec(changes: Partial<SimSpec> = {}): SimSpec {
+  const spec = drawPlainSpec(firstFaultFreeSeed());
   const isChanged = (changes.faults?.length ?? 0) > 0;
   const shards = spec.plan.shards.map((shard): Shard => ({ ...shard, startMs: 0, stopMs: DURATION_MS }));
   const plan = { ...spec.plan, shards, durationMs: DURATION_MS };
@@ -29,7 +29,7 @@ export function calmSpec(changes: Partial<SimSpec> = {}): SimSpec {
   };
 }
 
-export const fault = (kind: FaultKind, atMs: number, target: Target, durationMs = 0, amount = 0): FaultSpec => ({
+export const fault = (kind: FaultKind, atMs: number, target: SimFaultTarget, durationMs = 0, amount = 0): FaultSpec => ({
   kind,
   atMs,
   target,

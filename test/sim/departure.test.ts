@@ -4,11 +4,11 @@
 // stop and one round for an ordinary node, and by an election and the old leases for the coordinator.
 
 import { describe, expect, it } from 'vitest';
-import { GAVE_BACK, type Manifest } from '../../node/core/messages.ts';
+import { type Manifest, RELEASED_SHARDS } from '../../node/core/messages.ts';
 import { runSeed } from '../../tools/sim/run-seed.ts';
-import type { Target } from '../../tools/sim/spec.ts';
-import type { World } from '../../tools/sim/world.ts';
-import { calmSpec, fault } from './calm-spec.ts';
+import type { SimFaultTarget } from '../../tools/sim/spec.ts';
+import type { SimWorld } from '../../tools/sim/world.ts';
+import { fault, faultFreeSpec } from './calm-spec.ts';
 
 const NOTICE_MS = 15_000;
 /** The shortest notice of any provider: Google's 30 s, minus the time until the node polls. */
@@ -23,23 +23,23 @@ const POLICIES: readonly [string, Policies][] = [
   ['lost load is reassigned', { onNodeLoss: { kind: 'reassign' }, onCoordinatorLoss: 'reelect' }],
 ];
 
-function play(target: Target, policies: Policies, seed: number): { world: World; failure: string } {
-  const calm = calmSpec({ faults: [fault('spot-notice', NOTICE_MS, target, MACHINE_MS, GRACE_MS)], healMs: NOTICE_MS + MACHINE_MS });
+function simulate(target: SimFaultTarget, policies: Policies, seed: number): { world: SimWorld; failure: string } {
+  const calm = faultFreeSpec({ faults: [fault('spot-notice', NOTICE_MS, target, MACHINE_MS, GRACE_MS)], healMs: NOTICE_MS + MACHINE_MS });
   const spec = { ...calm, seed, manifest: { ...calm.manifest, ...policies } };
-  let world: World | undefined;
+  let world: SimWorld | undefined;
   const watch = {
-    event: <Event>(event: Event, _node: unknown, seen: World): Event => {
+    event: <Event>(event: Event, _node: unknown, seen: SimWorld): Event => {
       world = seen;
       return event;
     },
   };
   const { failure } = runSeed(seed, { spec, sabotage: watch });
   if (world === undefined) throw new Error('the simulation did not run');
-  return { world, failure: failure === null ? 'clean' : `${failure.promise} ${failure.message}` };
+  return { world, failure: failure === null ? 'clean' : `${failure.guarantee} ${failure.message}` };
 }
 
 /** Returns the longest time for which any shard ran on no node between its first start and its end. */
-function gapMsMax(world: World): number {
+function gapMsMax(world: SimWorld): number {
   let longest = 0;
   for (const runs of world.runs) {
     runs.slice(1).forEach(({ beginMs }, index) => {
@@ -49,41 +49,41 @@ function gapMsMax(world: World): number {
   return longest;
 }
 
-const finalChain = ({ nodes }: World) => nodes.find(({ state }) => state?.chain.phase === 'sealed')?.state?.chain;
+const finalChain = ({ nodes }: SimWorld) => nodes.find(({ state }) => state?.chain.phase === 'sealed')?.state?.chain;
 
-const undelivered = ({ spec, runs }: World): number[] =>
+const undelivered = ({ spec, runs }: SimWorld): number[] =>
   spec.plan.shards.filter(({ id, kind }) => kind === 'endpoints' && !runs[id]!.some(({ isFinished }) => isFinished)).map(({ id }) => id);
 
 describe.each(POLICIES)('a planned departure where %s', (_, policies) => {
-  it.each<[string, Target, number]>([
+  it.each<[string, SimFaultTarget, number]>([
     ['of an ordinary node', ORDINARY, 4_000],
     ['of the coordinator', 'coordinator', 7_000],
   ])('%s', (_who, target, gapBoundMs) => {
     for (let seed = 1; seed <= 12; seed++) {
-      const { world, failure } = play(target, policies, seed);
-      const told = `seed ${seed}`;
-      expect(failure, told).toBe('clean');
-      expect(Object.keys(world.counts.endings), told).toEqual(['completed']);
-      expect(undelivered(world), told).toEqual([]);
+      const { world, failure } = simulate(target, policies, seed);
+      const label = `seed ${seed}`;
+      expect(failure, label).toBe('clean');
+      expect(Object.keys(world.counts.endings), label).toEqual(['completed']);
+      expect(undelivered(world), label).toEqual([]);
       const left = world.nodes.filter(({ exit }) => exit === 'stoppedByOperator');
-      expect(left, told).toHaveLength(1);
+      expect(left, label).toHaveLength(1);
       // No node was declared lost.
       const downs = (finalChain(world)?.decisions ?? []).flatMap((entry) => (entry.kind === 'down' ? entry.body.nodes : []));
       expect(
         downs.map(({ node, silentMs }) => [node, silentMs]),
-        told,
-      ).toEqual([[left[0]!.id, GAVE_BACK]]);
-      expect(left[0]!.exitMs - NOTICE_MS, told).toBeLessThan(MACHINE_MS);
+        label,
+      ).toEqual([[left[0]!.id, RELEASED_SHARDS]]);
+      expect(left[0]!.exitMs - NOTICE_MS, label).toBeLessThan(MACHINE_MS);
       const moved = world.runs.filter((runs) => runs.some(({ nodeIndex }) => nodeIndex === left[0]!.index) && runs.length > 1);
-      expect(moved.length, told).toBeGreaterThan(0);
-      expect(gapMsMax(world), told).toBeGreaterThan(0);
-      expect(gapMsMax(world), told).toBeLessThan(gapBoundMs);
+      expect(moved.length, label).toBeGreaterThan(0);
+      expect(gapMsMax(world), label).toBeGreaterThan(0);
+      expect(gapMsMax(world), label).toBeLessThan(gapBoundMs);
     }
   });
 });
 
 it('an instance that ends during the handover is a lost node under its policy', () => {
-  const calm = calmSpec({ faults: [fault('spot-notice', NOTICE_MS, ORDINARY, 100, GRACE_MS)], healMs: NOTICE_MS + MACHINE_MS });
+  const calm = faultFreeSpec({ faults: [fault('spot-notice', NOTICE_MS, ORDINARY, 100, GRACE_MS)], healMs: NOTICE_MS + MACHINE_MS });
   const manifest: Manifest = { ...calm.manifest, onNodeLoss: { kind: 'fail' } };
   const { failure, counts } = runSeed(1, { spec: { ...calm, manifest } });
   expect(failure?.message ?? 'clean').toBe('clean');

@@ -14,7 +14,7 @@ import { loadEndpointTypes } from '../../node/runtime/registry.ts';
 import { parseScoutFile } from '../../node/scout/allow-file.ts';
 import { parseScenario } from '../../scenarios/parse.ts';
 import { renderProblems } from '../../scenarios/problems.ts';
-import { STAGES, scenarioShape } from '../../scenarios/schema.ts';
+import { STAGES, scenarioSchema } from '../../scenarios/schema.ts';
 import { renderCliReference } from '../../tools/cli-reference.ts';
 import {
   anchorsOf,
@@ -29,8 +29,8 @@ import {
   metricRows,
   proseOf,
 } from '../support/docs.ts';
-import { commandComplaint, inlineCommands } from '../support/docs-commands.ts';
-import { wholeScenario } from '../support/docs-scenarios.ts';
+import { commandLineErrors, inlineCommands } from '../support/docs-commands.ts';
+import { completeScenario } from '../support/docs-scenarios.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const endpointTypes = [...(await loadEndpointTypes()).values()];
@@ -97,8 +97,8 @@ describe.each(pages)('%s', (page) => {
       .filter(({ language: name }) => name === 'sh')
       .flatMap(({ text }) => commandsOf(text));
     const complaints: string[] = [];
-    for (const words of inBlocks) complaints.push(...(await commandComplaint(root, words, 'whole')));
-    for (const words of inlineCommands(markdown)) complaints.push(...(await commandComplaint(root, words, 'mentioned')));
+    for (const words of inBlocks) complaints.push(...(await commandLineErrors(root, words, 'whole')));
+    for (const words of inlineCommands(markdown)) complaints.push(...(await commandLineErrors(root, words, 'mentioned')));
     expect(complaints).toEqual([]);
   });
 
@@ -124,9 +124,9 @@ it('the command check rejects invalid command lines', async () => {
     'npm run sim -- --sed 1',
     'node tools/target/main.ts --prt 1',
   ];
-  for (const line of wrong) expect([line, await commandComplaint(root, line.split(' '), 'whole')]).not.toEqual([line, []]);
+  for (const line of wrong) expect([line, await commandLineErrors(root, line.split(' '), 'whole')]).not.toEqual([line, []]);
   for (const line of ['quilt-swarm run x.yaml --nodes 3', 'quilt-swarm doctor --install', 'npm run sim -- --seed 1', 'npm ci'])
-    expect([line, await commandComplaint(root, line.split(' '), 'whole')]).toEqual([line, []]);
+    expect([line, await commandLineErrors(root, line.split(' '), 'whole')]).toEqual([line, []]);
 });
 
 const isWithMistakes = ({ text }: Block): boolean => text.startsWith('# typo.yaml');
@@ -171,7 +171,7 @@ describe('scenarios in the pages', () => {
   it.each(yamlBlocks.filter((block) => !isScoutFile(block)))('$place validates', ({ text, page, heading }) => {
     // A fragment is completed to a scenario, with the endpoint type that its page or heading names.
     const given = parse(text) as Record<string, unknown>;
-    const whole = wholeScenario(given, endpointTypes.find(({ type }) => page === typePage(type))?.type ?? heading);
+    const whole = completeScenario(given, endpointTypes.find(({ type }) => page === typePage(type))?.type ?? heading);
     const variables = typeof given.variables === 'object' ? { target: 'http://127.0.0.1:1', password: 'x', peak: '3' } : {};
     const own = (given.variables ?? {}) as object;
     const passed = Object.fromEntries(Object.entries(variables).filter(([name]) => name in own));
@@ -196,7 +196,7 @@ describe('scenarios in the pages', () => {
   });
 });
 
-const shapes = { scenario: scenarioShape, ...Object.fromEntries(endpointTypes.map(({ type, options }) => [type, options])) };
+const shapes = { scenario: scenarioSchema, ...Object.fromEntries(endpointTypes.map(({ type, options }) => [type, options])) };
 /** Returns the tables of all pages that follow a `<!-- KIND: ... -->` marker. */
 const tablesOf = (kind: string) =>
   pages.flatMap((page) => markedTables(read(page)).flatMap((table) => (table.marker.startsWith(`${kind}: `) ? [{ ...table, page }] : [])));

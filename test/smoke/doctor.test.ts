@@ -49,19 +49,19 @@ function runDoctor({ candidate, aptGet }: Stage) {
   };
 }
 
-const bringSipp = `case "$*" in *install*) printf '#!/bin/sh\\necho SIPp v3.6.1; exit 99\\n' > "$BIN/sipp"; /bin/chmod +x "$BIN/sipp";; esac`;
+const installSipp = `case "$*" in *install*) printf '#!/bin/sh\\necho SIPp v3.6.1; exit 99\\n' > "$BIN/sipp"; /bin/chmod +x "$BIN/sipp";; esac`;
 const options = '-o DPkg::Lock::Timeout=600 -y -q';
 const root = needsRoot();
 
 describe.skipIf(root.isMissing)(root.title('doctor --install'), () => {
   it('installs the missing package and detects its program', () => {
-    const { status, sipp, asked } = runDoctor({ candidate: '3.6.1-1', aptGet: bringSipp });
+    const { status, sipp, asked } = runDoctor({ candidate: '3.6.1-1', aptGet: installSipp });
     expect({ status, isOk: sipp?.isOk }).toEqual({ status: 0, isOk: true });
     expect(asked).toEqual([`${options} install --no-install-recommends sip-tester`]);
   });
 
   it('updates the package lists first when the package is unknown', () => {
-    const { asked } = runDoctor({ candidate: '(none)', aptGet: bringSipp });
+    const { asked } = runDoctor({ candidate: '(none)', aptGet: installSipp });
     expect(asked).toEqual([`${options} update`, `${options} install --no-install-recommends sip-tester`]);
   });
 

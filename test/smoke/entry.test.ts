@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { letOthersGoFirst } from '../support/courtesy.ts';
+import { lowerTestPriority } from '../support/courtesy.ts';
 import { olderNode } from '../support/older-node.ts';
 import { BUILD_MS_MAX, linkProgram, sharedBuild } from '../support/shared-build.ts';
 
@@ -36,7 +36,7 @@ function entryAlone(...files: string[]): string {
 }
 
 /** Defines the tests that every way of starting the program must pass. */
-function answersAsAlways(executable: string, path: () => string): void {
+function testCommonBehavior(executable: string, path: () => string): void {
   it('--version prints the version', () => {
     expect(start(executable, path(), '--version')).toMatchObject({ status: 0, stdout: `${version}\n`, stderr: '' });
   });
@@ -84,7 +84,7 @@ function answersAsAlways(executable: string, path: () => string): void {
   });
 }
 
-letOthersGoFirst();
+lowerTestPriority();
 describe('the entry on the pinned runtime', () => {
   it('tells users of native Windows to use WSL', () => {
     const asWindows = "data:text/javascript,Object.defineProperty(process, 'platform', { value: 'win32' })";
@@ -96,7 +96,7 @@ describe('the entry on the pinned runtime', () => {
     expect(Number.parseInt(process.versions.node, 10)).toBeGreaterThanOrEqual(24);
   });
 
-  answersAsAlways(process.execPath, () => entryPath);
+  testCommonBehavior(process.execPath, () => entryPath);
 
   it('can fall back to the sources, which Node runs without a build', () => {
     const { status, stdout } = start(process.execPath, join(rootPath, 'node', 'main.ts'), 'doctor', '--json');
@@ -105,12 +105,12 @@ describe('the entry on the pinned runtime', () => {
   });
 
   it.each([
-    { what: 'its bundle', files: [], says: /dist\/quilt-swarm\.mjs is missing: [^\n]*reinstall quilt-swarm/ },
-    { what: 'node_modules', files: ['node/main.ts'], says: /not installed: run npm ci in / },
-  ])('reports in one line that $what is missing', ({ files, says }) => {
+    { what: 'its bundle', files: [], description: /dist\/quilt-swarm\.mjs is missing: [^\n]*reinstall quilt-swarm/ },
+    { what: 'node_modules', files: ['node/main.ts'], description: /not installed: run npm ci in / },
+  ])('reports in one line that $what is missing', ({ files, description }) => {
     const { status, stdout, stderr } = start(process.execPath, entryAlone(...files), '--version');
     expect({ status, stdout }).toEqual({ status: 1, stdout: '' });
-    expect(stderr).toMatch(says);
+    expect(stderr).toMatch(description);
     expect(stderr.trimEnd()).not.toContain('\n');
   });
 });
@@ -119,7 +119,7 @@ const older = olderNode();
 describe.skipIf(older === undefined)(
   `the entry on ${older === undefined ? 'an older Node (skipped: none in PATH)' : 'the older Node'}`,
   () => {
-    answersAsAlways(older ?? '', () => entryPath);
+    testCommonBehavior(older ?? '', () => entryPath);
 
     it('reports the required Node version in one line when the pinned runtime is not installed', () => {
       const { status, stdout, stderr } = start(older ?? '', entryAlone('dist/quilt-swarm.mjs'), '--version');
@@ -222,7 +222,7 @@ describe('the bundle', () => {
     expect(written?.at(-1)).toBe('quilt-swarm.mjs');
   });
 
-  answersAsAlways(process.execPath, () => join(bundlePath, 'quilt-swarm.mjs'));
+  testCommonBehavior(process.execPath, () => join(bundlePath, 'quilt-swarm.mjs'));
 });
 
 // `npm ci --omit=optional` leaves out the native code of the bundlers. For a git dependency, npm passes --include.

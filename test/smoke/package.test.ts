@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { EXIT } from '../../node/base/errors.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { letOthersGoFirst } from '../support/courtesy.ts';
+import { lowerTestPriority } from '../support/courtesy.ts';
 import { olderNode } from '../support/older-node.ts';
 import { declarePrograms } from '../support/program-gate.ts';
 import { linkProgram } from '../support/shared-build.ts';
@@ -26,11 +26,11 @@ const older = olderNode();
 /** The timeout is long because npm unpacks a runtime while other tests are running. */
 const MS_MAX = 300_000;
 
-const isAsked = process.env.QUILT_TEST_INSTALL !== undefined;
+const isRequested = process.env.QUILT_TEST_INSTALL !== undefined;
 
 /** The most expensive tests run only on request. */
-const unlessAsked = isAsked ? '' : ': SKIPPED, npm run test:install does it';
-if (isAsked) declarePrograms('curl', 'git');
+const skipNote = isRequested ? '' : ': SKIPPED, npm run test:install does it';
+if (isRequested) declarePrograms('curl', 'git');
 
 const started: ChildProcess[] = [];
 afterAll(() => {
@@ -90,14 +90,14 @@ beforeAll(async () => {
   copyTree(at('tree'));
   symlinkSync(join(rootPath, 'node_modules'), at('tree', 'node_modules'));
   // Packing triggers a build, so reuse the test run's shared build when possible.
-  if (!isAsked) await linkProgram(at('tree', 'dist'), { hasPage: true });
-  const flags = isAsked ? [] : ['--ignore-scripts'];
+  if (!isRequested) await linkProgram(at('tree', 'dist'), { hasPage: true });
+  const flags = isRequested ? [] : ['--ignore-scripts'];
   const { stdout } = await run(process.execPath, at('tree'), 'npm', 'pack', '--json', '--silent', ...flags);
   [packed] = JSON.parse(stdout.slice(stdout.lastIndexOf('\n[') + 1)) as [Packed];
   archive = at('tree', packed.filename);
 }, MS_MAX);
 
-letOthersGoFirst(2);
+lowerTestPriority(2);
 describe('the archive', () => {
   it('contains only the program and its manual', () => {
     const runs =
@@ -152,7 +152,7 @@ describe("installed into an empty folder, on the system's Node", { timeout: MS_M
     expect(await answer.text()).toContain('<script');
   });
 
-  it.runIf(isAsked)(`launches local instances and bundles itself for other hosts${unlessAsked}`, async () => {
+  it.runIf(isRequested)(`launches local instances and bundles itself for other hosts${skipNote}`, async () => {
     await quilt('launch', 'mine.yaml', '--on', 'local:eu:c1=1', '--yes', '-e', target, '--json');
     await quilt('bundle', '--out', 'all.tar.gz');
     await run(node, join(folder, 'there'), 'tar', '-xzf', join(folder, 'all.tar.gz'));
@@ -163,7 +163,7 @@ describe("installed into an empty folder, on the system's Node", { timeout: MS_M
 });
 
 describe('installed in other ways', { timeout: MS_MAX }, () => {
-  it.runIf(isAsked)(`a global installation provides the command${unlessAsked}`, async () => {
+  it.runIf(isRequested)(`a global installation provides the command${skipNote}`, async () => {
     await run(process.execPath, at('global'), 'npm', 'install', '--global', '--prefix', at('global'), '--omit=optional', archive);
     const quilt = (...args: string[]) => run(process.execPath, at('global'), at('global', 'bin', 'quilt-swarm'), ...args);
     expect((await quilt('--version')).stdout).toBe(`${version}\n`);
@@ -171,7 +171,7 @@ describe('installed in other ways', { timeout: MS_MAX }, () => {
     await quilt('validate', 'mine.yaml');
   });
 
-  it.runIf(isAsked)(`npx runs it without an installation${unlessAsked}`, async () => {
+  it.runIf(isRequested)(`npx runs it without an installation${skipNote}`, async () => {
     const { stdout } = await run(
       process.execPath,
       at('npx'),
@@ -189,7 +189,7 @@ describe('installed in other ways', { timeout: MS_MAX }, () => {
   });
 
   // This installs all build dependencies, which takes as long as all the tests above.
-  it.runIf(isAsked)(`is packed from git${unlessAsked}`, async () => {
+  it.runIf(isRequested)(`is packed from git${skipNote}`, async () => {
     copyTree(at('repository'));
     const git = (...args: string[]) => run(process.execPath, at('repository'), 'git', '-c', 'user.name=t', '-c', 'user.email=t@t', ...args);
     await git('init', '--quiet');

@@ -4,14 +4,14 @@
 
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { z } from 'zod';
-import { refusal } from '../../tools/console/schemas/problems.ts';
-import { describeApi, refusedWith } from '../../tools/console/server/openapi.ts';
-import type { RouteRow } from '../../tools/console/server/route.ts';
+import { apiErrorSchema } from '../../tools/console/schemas/problems.ts';
+import { describeApi, errorStatusesOf } from '../../tools/console/server/openapi.ts';
+import type { ApiRoute } from '../../tools/console/server/route.ts';
 import { API } from '../../tools/console/server/routes.ts';
 
 type Json = { [key: string]: unknown };
 
-export function rowOf(method: string, path: string): RouteRow | undefined {
+export function findApiRoute(method: string, path: string): ApiRoute | undefined {
   const [plain = ''] = path.split('?');
   return API.find((row) => {
     const pattern = new RegExp(`^${row.path.replaceAll(/\{\w+\}/g, '[^/]+')}$`);
@@ -23,36 +23,36 @@ const ajv = new Ajv2020({ strict: false, allErrors: true });
 const description = describeApi(API, 'test') as Json;
 ajv.addSchema(description, 'api');
 
-function wrongIn(schema: z.ZodType, value: unknown): string {
+function zodErrors(schema: z.ZodType, value: unknown): string {
   const { error } = schema.safeParse(value);
   return error === undefined ? '' : z.prettifyError(error);
 }
 
 /** Validates with the OpenAPI document alone, as a generated client would. */
-function complaintOf(row: RouteRow, status: number, answer: unknown): string {
+function openApiErrors(row: ApiRoute, status: number, response: unknown): string {
   const path = row.path.replaceAll('/', '~1').replaceAll('{', '%7B').replaceAll('}', '%7D');
   const media = status === 200 ? (row.media ?? 'application/json') : 'application/json';
   const at = `#/paths/${path}/${row.method}/responses/${status}/content/${media.replace('/', '~1')}/schema`;
   const validate = ajv.getSchema(`api${at}`) ?? ajv.compile({ $ref: `api${at}` });
-  return validate(answer) ? '' : ajv.errorsText(validate.errors);
+  return validate(response) ? '' : ajv.errorsText(validate.errors);
 }
 
-function hold(place: string, complaint: string): void {
-  if (complaint !== '') throw new Error(`${place}\n${complaint}`);
+function assertValid(label: string, errors: string): void {
+  if (errors !== '') throw new Error(`${label}\n${errors}`);
 }
 
 /** Throws unless the response body `text` matches the documented response. */
-export function expectAsDescribed(method: string, path: string, status: number, text: string): void {
-  const row = rowOf(method, path);
-  const place = `${method} ${path}: ${status} ${text.slice(0, 300)}`;
+export function expectDocumentedResponse(method: string, path: string, status: number, text: string): void {
+  const row = findApiRoute(method, path);
+  const label = `${method} ${path}: ${status} ${text.slice(0, 300)}`;
   if (status >= 400) {
-    hold(place, wrongIn(refusal, JSON.parse(text)));
+    assertValid(label, zodErrors(apiErrorSchema, JSON.parse(text)));
     if (row === undefined) return;
-    hold(place, refusedWith(row).some((told) => told === status) ? '' : `the description of this route has no ${status}`);
-    hold(place, complaintOf(row, status, JSON.parse(text)));
+    assertValid(label, errorStatusesOf(row).some((told) => told === status) ? '' : `the description of this route has no ${status}`);
+    assertValid(label, openApiErrors(row, status, JSON.parse(text)));
   } else if (row !== undefined) {
-    const answer: unknown = row.media === undefined ? JSON.parse(text) : text;
-    hold(place, wrongIn(row.answers, answer));
-    hold(place, complaintOf(row, status, answer));
+    const response: unknown = row.media === undefined ? JSON.parse(text) : text;
+    assertValid(label, zodErrors(row.answers, response));
+    assertValid(label, openApiErrors(row, status, response));
   }
 }

@@ -8,41 +8,41 @@ import { text } from './clouds/ec2-wire.ts';
 import { startFakeGoogle } from './clouds/gce.ts';
 import { openGce } from './clouds/gce-lab.ts';
 import type { Json } from './clouds/gce-project.ts';
-import { openStackLab } from './clouds/openstack-lab.ts';
+import { createOpenStackHarness } from './clouds/openstack-lab.ts';
 
 const never = new AbortController().signal;
 const decoded = (base64: unknown): string => Buffer.from(String(base64), 'base64').toString();
 
 /** Values for `--on`. The provider names match the keys of `RECEIVED`. */
-export const ORDERED = ['aws:us-east-1:c7i.large=1', 'gce:us-central1:e2-standard-2=1', 'openstack:RegionOne:m1.small=1'];
+export const CLOUD_INIT_LAUNCHES = ['aws:us-east-1:c7i.large=1', 'gce:us-central1:e2-standard-2=1', 'openstack:RegionOne:m1.small=1'];
 
-const ARRIVED: Readonly<Record<string, (part: FleetPart) => Promise<string | undefined>>> = {
-  async aws({ order }) {
+const RECEIVED: Readonly<Record<string, (part: FleetPart) => Promise<string | undefined>>> = {
+  async aws({ request }) {
     const fake = await startFakeEc2();
-    await (await openCloud(fake, 'library')).launch(order, never);
+    await (await openCloud(fake, 'library')).launch(request, never);
     await fake.close();
     return fake
-      .region(order.region)
+      .region(request.region)
       .alive()
       .map(({ request }) => decoded(text(request, 'UserData')))[0];
   },
-  async gce({ order }) {
+  async gce({ request }) {
     const fake = await startFakeGoogle();
-    await (await openGce(fake)).launch(order, never);
+    await (await openGce(fake)).launch(request, never);
     await fake.close();
     const items = [...fake.project.machines.values()].flatMap(({ body }) => ((body.metadata as Json).items ?? []) as readonly Json[]);
     return items.find(({ key }) => key === 'user-data')?.value as string | undefined;
   },
-  async openstack({ order }) {
-    const lab = await openStackLab('v3');
-    await lab.cloud.launch(order, never);
+  async openstack({ request }) {
+    const lab = await createOpenStackHarness('v3');
+    await lab.cloud.launch(request, never);
     await lab.close();
     return [...lab.fake.project.servers.values()].map(({ body }) => decoded(body.user_data))[0];
   },
 };
 
-export async function arrivedUserData(part: FleetPart): Promise<string> {
-  const userData = await ARRIVED[part.cloud]?.(part);
+export async function receivedUserData(part: FleetPart): Promise<string> {
+  const userData = await RECEIVED[part.cloud]?.(part);
   if (userData === undefined) throw new Error(`no instance was launched on ${part.cloud}`);
   return userData;
 }

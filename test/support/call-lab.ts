@@ -7,23 +7,23 @@ import type { Clock } from '../../node/base/clock.ts';
 import { createRng } from '../../node/base/rng.ts';
 import { callMediaOptions } from '../../node/calls/media-options.ts';
 import { createCallSeries } from '../../node/calls/metrics.ts';
-import { callOptions, compileCalls, stepsShape, TALK_ON } from '../../node/calls/options.ts';
-import { Participant } from '../../node/calls/participant.ts';
-import type { CallListener, CallTaker, IncomingCall, Signalling } from '../../node/calls/types.ts';
+import { callOptions, compileCalls, DEFAULT_CALL_STEPS, stepsSchema } from '../../node/calls/options.ts';
+import { CallParticipant } from '../../node/calls/participant.ts';
+import type { CallListener, CallSignaling, IncomingCall, IncomingCallHandler } from '../../node/calls/types.ts';
 import type { EndpointContext } from '../../node/endpoints/endpoint.ts';
 import type { Recorder } from '../../node/report/stats-types.ts';
-import { createHandClock, type HandClock } from './hand-clock.ts';
+import { createManualRuntimeClock, type ManualRuntimeClock } from './hand-clock.ts';
 
 /** `wave` is a step specific to the mock signaling. */
 const waveStep = z.strictObject({ wave: z.string() });
-const optionsShape = z.strictObject({
+const optionsSchema = z.strictObject({
   ...callOptions,
-  do: stepsShape(waveStep).default(TALK_ON),
+  do: stepsSchema(waveStep).default(DEFAULT_CALL_STEPS),
   media: z.strictObject(callMediaOptions).prefault({}),
 });
 
 /** Adapts a manual clock to the worker's clock interface. */
-export function clockOf(hand: HandClock): Clock {
+export function clockOf(hand: ManualRuntimeClock): Clock {
   let order = 0;
   const at: Clock['at'] = (atMs, callback) => {
     const entry = { atMs, order: order++, callback: callback as (() => void) | null };
@@ -50,18 +50,18 @@ export function clockOf(hand: HandClock): Clock {
 }
 
 /** A mock call. Tests emit events to the participant through `callListener`. */
-export interface MadeUpCall extends IncomingCall {
+export interface MockCall extends IncomingCall {
   wave(text: string, done: () => void): void;
-  readonly told: CallListener;
+  readonly callListener: CallListener;
   /** Number of packets received so far. */
   received: number;
   isExpecting: boolean;
   firstPacket(): void;
   /** Completes the most recent request to the peer. */
-  agree(): void;
+  completeRequest(): void;
 }
 
-export interface CallLabInit {
+export interface CallHarnessInit {
   /** Behavior options in scenario syntax. */
   readonly behavior?: object;
   readonly isCalling?: boolean;
@@ -74,31 +74,31 @@ export interface CallLabInit {
   readonly graceMs?: number;
 }
 
-export interface CallLab {
-  readonly story: readonly string[];
+export interface CallHarness {
+  readonly transcript: readonly string[];
   readonly sessions: readonly string[];
   /** Recorded samples by metric and tags: counter increments and trend values. */
   readonly samples: ReadonlyMap<string, readonly number[]>;
-  readonly calls: readonly MadeUpCall[];
+  readonly calls: readonly MockCall[];
   /** Simulates an incoming call. */
-  ring(): MadeUpCall;
+  ring(): MockCall;
   /** Returns the most recent call. */
-  call(): MadeUpCall;
+  call(): MockCall;
   nowMs(): number;
   advance(ms: number): Promise<void>;
   leave(reason?: 'leave' | 'now'): Promise<void>;
 }
 
 const KEY_MS = 100;
-const GOODBYE_MS = 50;
+const UNREGISTER_MS = 50;
 
-export async function startCallLab(init: CallLabInit = {}): Promise<CallLab> {
+export async function startCallHarness(init: CallHarnessInit = {}): Promise<CallHarness> {
   const { behavior = {}, isCalling = true, registrar, keysInMedia = true, openError, graceMs = 10_000 } = init;
-  const hand = createHandClock();
+  const hand = createManualRuntimeClock();
   const startMs = hand.nowMs();
   const clock = clockOf(hand);
-  const story: string[] = [];
-  const note = (what: string): void => void story.push(`${Math.round(hand.nowMs() - startMs)} ${what}`);
+  const transcript: string[] = [];
+  const note = (what: string): void => void transcript.push(`${Math.round(hand.nowMs() - startMs)} ${what}`);
   const samples = new Map<string, number[]>();
   const series =
     (metric: string, tags: object = {}) =>
@@ -113,8 +113,8 @@ export async function startCallLab(init: CallLabInit = {}): Promise<CallLab> {
     gauge: (metric, tags) => ({ set: series(metric, tags), add: series(metric, tags) }),
   };
 
-  const calls: MadeUpCall[] = [];
-  const makeCall = (direction: 'out' | 'in'): MadeUpCall => {
+  const calls: MockCall[] = [];
+  const makeCall = (direction: 'out' | 'in'): MockCall => {
     const name = `call ${calls.length + 1}`;
     const say = (what: string): void => note(`${name}: ${what}`);
     let listener: CallListener | null = null;
@@ -124,7 +124,7 @@ export async function startCallLab(init: CallLabInit = {}): Promise<CallLab> {
       say(what);
       waiting = done;
     };
-    const call: MadeUpCall = {
+    const call: MockCall = {
       direction,
       received: 0,
       isExpecting: true,
@@ -134,7 +134,7 @@ export async function startCallLab(init: CallLabInit = {}): Promise<CallLab> {
           say('media start');
         },
         setMuted: (isMuted) => say(isMuted ? 'mute' : 'unmute'),
-        press(digits) {
+        sendDtmf(digits) {
           if (!keysInMedia) return null;
           say(`press ${digits}`);
           return hand.nowMs() + KEY_MS * digits.length;
@@ -142,32 +142,32 @@ export async function startCallLab(init: CallLabInit = {}): Promise<CallLab> {
         markLost: () => {},
         expectsPackets: () => call.isExpecting,
         packetsReceived: () => call.received,
-        silenceClue: () => null,
+        silenceHint: () => null,
         leave: () => say('media leave'),
         close: () => say('media close'),
       },
       listen(given) {
         listener = given;
       },
-      get told() {
+      get callListener() {
         if (listener === null) throw new Error(`${name} has no listener`);
         return listener;
       },
       hold: (isHeld, done) => ask(isHeld ? 'hold' : 'resume', done),
-      key: (digit, done) => ask(`key ${digit}`, done),
+      sendDigit: (digit, done) => ask(`key ${digit}`, done),
       wave: (text, done) => ask(`wave ${text}`, done),
       hangUp: () => say('hang up'),
       ring: () => say('ring'),
       answer: () => say('answer'),
       firstPacket: () => onFirstPacket(hand.nowMs()),
-      agree: () => waiting(),
+      completeRequest: () => waiting(),
     };
     calls.push(call);
     return call;
   };
 
-  let taker: CallTaker<MadeUpCall> | null = null;
-  const signalling: Signalling<MadeUpCall> = {
+  let taker: IncomingCallHandler<MockCall> | null = null;
+  const signalling: CallSignaling<MockCall> = {
     registration:
       registrar === undefined
         ? null
@@ -178,7 +178,7 @@ export async function startCallLab(init: CallLabInit = {}): Promise<CallLab> {
             },
             unregister() {
               note('unregister');
-              return new Promise((resolve) => void (registrar === 'polite' && hand.after(GOODBYE_MS, resolve)));
+              return new Promise((resolve) => void (registrar === 'polite' && hand.after(UNREGISTER_MS, resolve)));
             },
           },
     async open(given) {
@@ -196,9 +196,9 @@ export async function startCallLab(init: CallLabInit = {}): Promise<CallLab> {
   const sessions: string[] = [];
   const leaving = new AbortController();
   const context: EndpointContext = {
-    share: { stripe: 0, stripes: 1, endpointsMax: 1 },
+    partition: { stripe: 0, stripes: 1, endpointsMax: 1 },
     endpointIndex: 0,
-    lifeIndex: 0,
+    sessionIndex: 0,
     values: { 'meeting.passcode': '47' },
     rng: createRng(1),
     dueMs: startMs,
@@ -211,24 +211,24 @@ export async function startCallLab(init: CallLabInit = {}): Promise<CallLab> {
     },
     tags: {},
     fail: (cause, example) => note(`failed ${cause}: ${example}`),
-    broken: (cause, example) => note(`broken ${cause}: ${example}`),
-    thrownOut: () => {},
+    reportGeneratorError: (cause, example) => note(`broken ${cause}: ${example}`),
+    disconnected: () => {},
     session: (event) => void sessions.push(event),
     joined: () => note('joined'),
   };
-  const options = optionsShape.parse(behavior);
+  const options = optionsSchema.parse(behavior);
   const group = {
     behavior: compileCalls(options, isCalling, ({ wave }: z.output<typeof waveStep>) => ({
       text: null,
-      perform: (call: MadeUpCall, _text, done) => call.wave(wave, done),
+      perform: (call: MockCall, _text, done) => call.wave(wave, done),
     })),
     series: createCallSeries(recorder, 'made'),
     clock,
   };
-  void new Participant(group, context, signalling).run().then(() => note('gone'));
+  void new CallParticipant(group, context, signalling).run().then(() => note('gone'));
   await hand.advance(0);
   return {
-    story,
+    transcript,
     sessions,
     samples,
     calls,
@@ -238,7 +238,7 @@ export async function startCallLab(init: CallLabInit = {}): Promise<CallLab> {
       else taker.take(call);
       return call;
     },
-    call: () => calls.at(-1) as MadeUpCall,
+    call: () => calls.at(-1) as MockCall,
     nowMs: hand.nowMs,
     advance: (ms) => hand.advance(ms),
     async leave(reason = 'leave') {

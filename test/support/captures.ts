@@ -6,15 +6,20 @@ export const hex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(tex
 export const u16 = (value: number): Uint8Array => Uint8Array.of((value >> 8) & 0xff, value & 0xff);
 export const u32 = (value: number): Uint8Array => concat(u16(value >>> 16), u16(value));
 
-export interface RtpRecipe {
+export interface RtpPacketFields {
   readonly sequence: number;
   readonly timestamp?: number;
   readonly ssrc?: number;
   readonly type?: number;
   readonly body?: Uint8Array;
 }
-export const rtp = ({ sequence, timestamp = sequence * 160, ssrc = 7, type = 0, body = Uint8Array.of(sequence) }: RtpRecipe): Uint8Array =>
-  concat(Uint8Array.of(0x80, type), u16(sequence), u32(timestamp), u32(ssrc), body);
+export const rtp = ({
+  sequence,
+  timestamp = sequence * 160,
+  ssrc = 7,
+  type = 0,
+  body = Uint8Array.of(sequence),
+}: RtpPacketFields): Uint8Array => concat(Uint8Array.of(0x80, type), u16(sequence), u32(timestamp), u32(ssrc), body);
 export const udp = (payload: Uint8Array, source = 4000, destination = 5000): Uint8Array =>
   concat(u16(source), u16(destination), u16(8 + payload.length), u16(0), payload);
 export const ipv4 = (payload: Uint8Array, { fragment = 0x4000, protocol = 17 } = {}): Uint8Array =>
@@ -37,7 +42,7 @@ export interface Frame {
   readonly fraction: number;
   readonly bytes: Uint8Array;
 }
-export function classic(frames: readonly Frame[], { magic = 0xa1b2c3d4, isLittle = true, linkType = 1, cut = 0 } = {}): Uint8Array {
+export function buildPcap(frames: readonly Frame[], { magic = 0xa1b2c3d4, isLittle = true, linkType = 1, cut = 0 } = {}): Uint8Array {
   const word = (value: number): Uint8Array => (isLittle ? u32(value).reverse() : u32(value));
   const half = (value: number): Uint8Array => (isLittle ? u16(value).reverse() : u16(value));
   const header = concat(word(magic), half(2), half(4), new Uint8Array(8), word(65_535), word(linkType));
@@ -48,7 +53,7 @@ export function classic(frames: readonly Frame[], { magic = 0xa1b2c3d4, isLittle
     ),
   );
 }
-export function nextGeneration(frames: readonly Frame[], { isLittle = true, resolution = 6 } = {}): Uint8Array {
+export function buildPcapng(frames: readonly Frame[], { isLittle = true, resolution = 6 } = {}): Uint8Array {
   const word = (value: number): Uint8Array => (isLittle ? u32(value).reverse() : u32(value));
   const half = (value: number): Uint8Array => (isLittle ? u16(value).reverse() : u16(value));
   const block = (type: number, body: Uint8Array): Uint8Array => {

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { fail, ok } from '../../node/base/errors.ts';
 import { type ConsoleServer, createConsole } from '../../tools/console/server/app.ts';
 import type { Catapult } from '../../tools/console/server/catapult.ts';
-import { createSessions, type Role, type Sessions } from '../../tools/console/server/sessions.ts';
-import { expectAsDescribed } from './api-answers.ts';
+import { type ConsoleRole, type ConsoleSessions, createSessions } from '../../tools/console/server/sessions.ts';
+import { expectDocumentedResponse } from './api-answers.ts';
 
 const opened: ConsoleServer[] = [];
 export async function closeConsoles(): Promise<void> {
@@ -16,7 +16,7 @@ export async function closeConsoles(): Promise<void> {
 /** The fake wall clock of all test consoles. */
 export const now = { ms: 1_000_000 };
 
-async function openConsole(catapult: Catapult | null): Promise<{ console_: ConsoleServer; sessions: Sessions }> {
+async function openConsole(catapult: Catapult | null): Promise<{ console_: ConsoleServer; sessions: ConsoleSessions }> {
   const sessions = createSessions({ wallNowMs: () => now.ms });
   const console_ = await createConsole({
     version: '0.0.1',
@@ -32,8 +32,8 @@ async function openConsole(catapult: Catapult | null): Promise<{ console_: Conso
     source: () => null,
     catapult,
     onStarted() {},
-    watchedWords: () => [],
-    nextLink: 'Ask for another one.',
+    watchedArgs: () => [],
+    newLinkHint: 'Ask for another one.',
     after: () => () => {},
     order: async ({ order }) =>
       order === 'stop' ? ok({ command: 'quilt-swarm stop' }) : fail({ code: 'QUILT_NOT_RUNNING', message: 'no' }),
@@ -42,13 +42,13 @@ async function openConsole(catapult: Catapult | null): Promise<{ console_: Conso
   return { console_, sessions };
 }
 
-export interface Told {
+export interface ApiResponse {
   readonly status: number;
   readonly body: Record<string, unknown>;
   readonly headers: Record<string, unknown>;
 }
 
-export interface Given {
+export interface ApiRequestOptions {
   readonly headers?: Record<string, string>;
   readonly body?: unknown;
   /** A raw request body. */
@@ -59,24 +59,28 @@ export interface Given {
  * Returns a console, optionally backed by `catapult`, and a client with a token of the given role. Every response is
  * validated against the OpenAPI document.
  */
-export async function consoleLab(role: Role = 'operator', catapult: Catapult | null = null) {
+export async function createConsoleHarness(role: ConsoleRole = 'operator', catapult: Catapult | null = null) {
   const { console_, sessions } = await openConsole(catapult);
   const token = sessions.token(role);
   const bearer = (secret = token): Record<string, string> => ({ authorization: `Bearer ${secret}` });
-  const ask = async (method: 'GET' | 'POST' | 'PUT', url: string, { headers = bearer(), body, text }: Given = {}): Promise<Told> => {
+  const ask = async (
+    method: 'GET' | 'POST' | 'PUT',
+    url: string,
+    { headers = bearer(), body, text }: ApiRequestOptions = {},
+  ): Promise<ApiResponse> => {
     const payload = text ?? (body === undefined ? undefined : JSON.stringify(body));
     const type = payload === undefined ? {} : { 'content-type': 'application/json' };
-    const answer = await console_.app.inject({
+    const response = await console_.app.inject({
       method,
       url,
       headers: { host: '127.0.0.1', ...type, ...headers },
       ...(payload === undefined ? {} : { payload }),
     });
-    expectAsDescribed(method, url, answer.statusCode, answer.body);
+    expectDocumentedResponse(method, url, response.statusCode, response.body);
     return {
-      status: answer.statusCode,
-      body: answer.body.startsWith('{') ? (JSON.parse(answer.body) as Told['body']) : {},
-      headers: answer.headers,
+      status: response.statusCode,
+      body: response.body.startsWith('{') ? (JSON.parse(response.body) as ApiResponse['body']) : {},
+      headers: response.headers,
     };
   };
   return { sessions, token, bearer, ask, app: console_.app };

@@ -50,7 +50,7 @@ export const plan: fc.Arbitrary<Plan> = shards.map((draws) =>
   ),
 );
 
-type Word = { [K in EntryKind]: { kind: K; body: EntryBodies[K] } }[EntryKind];
+type EntryContent = { [K in EntryKind]: { kind: K; body: EntryBodies[K] } }[EntryKind];
 const AUTHORS = ['ann', 'bob', 'cid', 'dan'];
 const author = fc.constantFrom(...AUTHORS);
 const term = fc.integer({ min: 1, max: 4 });
@@ -64,13 +64,13 @@ const meeting = fc.integer({ min: 0, max: 4 });
 const values = fc.dictionary(fc.constantFrom('pin', 'url'), fc.string({ maxLength: 3 }), { noNullPrototype: true });
 const isSigned = fc.boolean();
 
-const word: fc.Arbitrary<Word> = fc.oneof(
-  fc.record({ incarnation: fc.nat(3), voter: fc.boolean() }).map(({ incarnation, voter }): Word => {
+const content: fc.Arbitrary<EntryContent> = fc.oneof(
+  fc.record({ incarnation: fc.nat(3), voter: fc.boolean() }).map(({ incarnation, voter }): EntryContent => {
     const body = { incarnation, voter, role: 'load' as const, capabilities: memberOf('x', 1000).capabilities, addresses: [], version: '0' };
     return { kind: 'hello', body };
   }),
-  fc.record({ term, candidate: author }).map((body): Word => ({ kind: 'vote', body })),
-  fc.record({ term, base: maybeReference }).map((body): Word => ({ kind: 'lead', body })),
+  fc.record({ term, candidate: author }).map((body): EntryContent => ({ kind: 'vote', body })),
+  fc.record({ term, base: maybeReference }).map((body): EntryContent => ({ kind: 'lead', body })),
   fc
     .record({
       term,
@@ -79,7 +79,7 @@ const word: fc.Arbitrary<Word> = fc.oneof(
       add: fc.array(member, { maxLength: 4 }),
       movableFromMs: fc.nat(100),
     })
-    .map((body): Word => ({ kind: 'roster', body })),
+    .map((body): EntryContent => ({ kind: 'roster', body })),
   fc
     .record({
       term,
@@ -87,28 +87,28 @@ const word: fc.Arbitrary<Word> = fc.oneof(
       voters: fc.uniqueArray(author, { maxLength: 3 }),
       outgoing: fc.uniqueArray(author, { maxLength: 1 }),
     })
-    .map((body): Word => ({ kind: 'committee', body })),
-  fc.record({ term, length: fc.nat(9), decision: reference }).map((body): Word => ({ kind: 'accept', body })),
-  fc.record({ term }).map((body): Word => ({ kind: 'returned', body })),
+    .map((body): EntryContent => ({ kind: 'committee', body })),
+  fc.record({ term, length: fc.nat(9), decision: reference }).map((body): EntryContent => ({ kind: 'accept', body })),
+  fc.record({ term }).map((body): EntryContent => ({ kind: 'returned', body })),
   fc
     .record({ term, previous: maybeReference, nodes: fc.array(fc.record({ node: author, silentMs: fc.nat(9) }), { maxLength: 2 }) })
-    .map((body): Word => ({ kind: 'down', body })),
+    .map((body): EntryContent => ({ kind: 'down', body })),
   fc
     .record({ term, previous: maybeReference, phase: fc.constantFrom('running' as const, 'draining' as const, 'sealed' as const) })
-    .map((body): Word => ({ kind: 'phase', body: { ...body, atSwarmMs: 5, reason: null, message: '', exit: null } })),
-  fc.record({ decision: reference, claims }).map((body): Word => ({ kind: 'claim', body })),
-  fc.record({ claims }).map((body): Word => ({ kind: 'release', body: { ...body, reason: 'leaves' } })),
+    .map((body): EntryContent => ({ kind: 'phase', body: { ...body, atSwarmMs: 5, reason: null, message: '', exit: null } })),
+  fc.record({ decision: reference, claims }).map((body): EntryContent => ({ kind: 'claim', body })),
+  fc.record({ claims }).map((body): EntryContent => ({ kind: 'release', body: { ...body, reason: 'leaves' } })),
   fc
     .record({ facts: fc.array(fc.record({ meeting, values }), { maxLength: 2 }), torndown: fc.array(meeting, { maxLength: 2 }) })
-    .map((body): Word => ({ kind: 'meeting', body })),
-  fc.record({ decision: reference }).map((body): Word => ({ kind: 'ready', body: { ...body, problem: null } })),
-  fc.record({ windowLast: fc.nat(9), teardownFailures: fc.nat(2) }).map((body): Word => ({ kind: 'done', body })),
-  fc.constant<Word>({ kind: 'bye', body: { reason: 'leaves' } }),
-  fc.record({ runId: fc.constantFrom('run', 'other'), isSigned }).map(({ runId, isSigned: holds }): Word => {
+    .map((body): EntryContent => ({ kind: 'meeting', body })),
+  fc.record({ decision: reference }).map((body): EntryContent => ({ kind: 'ready', body: { ...body, problem: null } })),
+  fc.record({ windowLast: fc.nat(9), teardownFailures: fc.nat(2) }).map((body): EntryContent => ({ kind: 'done', body })),
+  fc.constant<EntryContent>({ kind: 'bye', body: { reason: 'leaves' } }),
+  fc.record({ runId: fc.constantFrom('run', 'other'), isSigned }).map(({ runId, isSigned: holds }): EntryContent => {
     const order = signedForTests({ order: 'manifest', manifest: manifestOf({ runId }) });
     return { kind: 'manifest', body: holds ? order : { ...order, signature: new Uint8Array([0]) } };
   }),
-  isSigned.map((holds): Word => {
+  isSigned.map((holds): EntryContent => {
     const order = signedForTests({ order: 'stop', runId: 'run', mode: 'drain', reason: 'enough' });
     return { kind: 'stop', body: holds ? order : { ...order, signature: new Uint8Array([0]) } };
   }),
@@ -116,7 +116,7 @@ const word: fc.Arbitrary<Word> = fc.oneof(
 
 /** Plausible logs of up to four authors. The authors take turns, and each has seen all, some or none of the others' Lamport clocks. */
 export const chains: fc.Arbitrary<Entry[][]> = fc
-  .array(fc.record({ author: fc.nat(AUTHORS.length - 1), skip: fc.nat(2), word }), { minLength: 1, maxLength: 30 })
+  .array(fc.record({ author: fc.nat(AUTHORS.length - 1), skip: fc.nat(2), word: content }), { minLength: 1, maxLength: 30 })
   .map((turns) => {
     const logs: Entry[][] = AUTHORS.map(() => []);
     for (const turn of turns) {

@@ -12,7 +12,7 @@ const TEST_MS_MAX = 240_000;
  * Lowers the priority of this test file and its child processes. Call it before declaring tests, not in a hook: vitest
  * fixes a test's timeout when the test is declared.
  */
-export function letOthersGoFirst(nice = 10): void {
+export function lowerTestPriority(nice = 10): void {
   setPriority(nice);
   vi.setConfig({ testTimeout: TEST_MS_MAX });
 }

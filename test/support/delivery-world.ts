@@ -4,14 +4,14 @@
 
 import { hash } from 'node:crypto';
 import type { NodeId, WindowFrame } from '../../node/core/messages.ts';
-import { checkArrival, type Gate } from '../../node/delivery/gate.ts';
+import { checkArrival, type DeliveryGate } from '../../node/delivery/gate.ts';
 import {
-  type Batch,
   type DeliveryMessage,
   type DeliveryView,
   EMPTY_VIEW,
   type ProvenFrame,
   splitFrames,
+  type WindowBatch,
   type WindowGroup,
 } from '../../node/delivery/messages.ts';
 import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../../node/delivery/replica.ts';
@@ -20,8 +20,8 @@ import { createSender, type SenderEvent, type SenderState, stepSender } from '..
 import type { NodeWindow } from '../../node/report/merge-windows.ts';
 import { decodeDelivery, deliveryTypeOf, encodeDelivery } from '../../node/wire/delivery-codec.ts';
 import { createProofs, createProver, type NodeKeys, type Prover } from '../../node/wire/delivery-proofs.ts';
-import { createAgenda } from '../../tools/sim/agenda.ts';
-import { type Chance, createChance } from '../../tools/sim/chance.ts';
+import { createEventQueue } from '../../tools/sim/agenda.ts';
+import { createSimRandom, type SimRandom } from '../../tools/sim/chance.ts';
 
 export const windowKey = (node: NodeId, number: number): string => `${node}#${number}`;
 const samplesOf = ({ payload }: WindowFrame): string[] => new TextDecoder().decode(payload).match(/\S+/g) ?? [];
@@ -45,13 +45,13 @@ export interface Member {
   readonly id: NodeId;
   /** These two survive a crash. */
   spooled: number;
-  readonly log: Batch[];
+  readonly log: WindowBatch[];
   incarnation: number;
   isUp: boolean;
   stalledUntilMs: number;
   readonly backlog: (() => void)[];
   view: DeliveryView;
-  gate: Gate;
+  gate: DeliveryGate;
   sender: SenderState;
   prove: Prover;
   replica: ReplicaState;
@@ -61,8 +61,8 @@ export interface Member {
 }
 
 export class DeliveryWorld {
-  readonly agenda = createAgenda();
-  readonly chance: Chance;
+  readonly agenda = createEventQueue();
+  readonly chance: SimRandom;
   readonly members = new Map<NodeId, Member>();
   readonly refused = new Map<string, number>();
   readonly link = { loss: 0, delayMs: 20, bytesPerMs: 100_000 };
@@ -75,7 +75,7 @@ export class DeliveryWorld {
   readonly #freeAtMs = new Map<string, number>();
 
   constructor(seed: number, ids: readonly NodeId[]) {
-    this.chance = createChance(seed, 1);
+    this.chance = createSimRandom(seed, 1);
     for (const id of ids)
       this.members.set(id, { id, spooled: 0, log: [], incarnation: 0, view: EMPTY_VIEW, backlog: [] } as unknown as Member);
     for (const id of ids) this.start(id);
@@ -136,7 +136,7 @@ export class DeliveryWorld {
 
   send(from: NodeId, to: NodeId, message: DeliveryMessage): void {
     const pair = `${from}>${to}`;
-    if (from !== to && (this.cut.has(pair) || this.chance.yes(this.link.loss))) return;
+    if (from !== to && (this.cut.has(pair) || this.chance.bernoulli(this.link.loss))) return;
     const bytes = encodeDelivery(message);
     if (message.type === 'batches') this.totals.batchBytes += bytes.byteLength;
     const sentMs = Math.max(this.agenda.nowMs, this.#freeAtMs.get(pair) ?? 0) + bytes.byteLength / this.link.bytesPerMs;
@@ -198,7 +198,7 @@ export class DeliveryWorld {
     if (effects.write.length > 0) {
       this.totals.syncs += 1;
       // A crash before the sync may leave any prefix of the write on disk.
-      const early = this.chance.whole(0, effects.write.length);
+      const early = this.chance.integer(0, effects.write.length);
       member.log.push(...effects.write.slice(0, early));
       this.#after(member, 5, () => {
         member.log.push(...effects.write.slice(early));

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommanderError } from 'commander';
-import type { VerbModule } from '../../node/commands/parts/verbs.ts';
+import type { CommandModule } from '../../node/commands/parts/verbs.ts';
 import { isAddress } from '../../scenarios/quick.ts';
 import { proseOf } from './docs.ts';
 
@@ -16,24 +16,24 @@ export type Mode = 'whole' | 'mentioned';
 const ORDINARY = new Set(['cat', 'cd', 'curl', 'git', 'jq', 'kill', 'ls', 'tail']);
 const NPM_OWN = new Set(['link', 'ci', 'install', 'test']);
 
-export async function commandComplaint(root: string, words: readonly string[], mode: Mode): Promise<string[]> {
+export async function commandLineErrors(root: string, words: readonly string[], mode: Mode): Promise<string[]> {
   const line = words.join(' ');
-  const complain = (text: string): string[] => [`${line}: ${text}`];
+  const toError = (text: string): string[] => [`${line}: ${text}`];
   const [program = '', first = '', ...rest] = words;
-  if (/^[A-Z_]+=/.test(program)) return commandComplaint(root, words.slice(1), mode);
-  if (program === 'quilt-swarm') return verbComplaint(root, words.slice(1), mode);
-  if (program === 'npm' && first === 'start') return verbComplaint(root, rest[0] === '--' ? rest.slice(1) : rest, mode);
-  if (program === 'npm') return npmComplaint(root, first, rest).flatMap(complain);
-  if (program === 'node' && /(quilt-swarm\.mjs|node\/main\.ts)$/.test(first)) return verbComplaint(root, rest, mode);
-  if (program === 'node' && first === 'tools/target/main.ts') return verbComplaint(root, ['target', ...rest], mode);
+  if (/^[A-Z_]+=/.test(program)) return commandLineErrors(root, words.slice(1), mode);
+  if (program === 'quilt-swarm') return cliErrors(root, words.slice(1), mode);
+  if (program === 'npm' && first === 'start') return cliErrors(root, rest[0] === '--' ? rest.slice(1) : rest, mode);
+  if (program === 'npm') return npmErrors(root, first, rest).flatMap(toError);
+  if (program === 'node' && /(quilt-swarm\.mjs|node\/main\.ts)$/.test(first)) return cliErrors(root, rest, mode);
+  if (program === 'node' && first === 'tools/target/main.ts') return cliErrors(root, ['target', ...rest], mode);
   if (program === 'node' || program === 'npx') {
     const gone = words.filter((word) => /^(\w+\/)+[\w.-]+\.ts$/.test(word) && !existsSync(join(root, word)));
-    return gone.flatMap((path) => complain(`${path} does not exist`));
+    return gone.flatMap((path) => toError(`${path} does not exist`));
   }
-  return ORDINARY.has(program) ? [] : complain('unknown program');
+  return ORDINARY.has(program) ? [] : toError('unknown program');
 }
 
-function npmComplaint(root: string, first: string, rest: readonly string[]): string[] {
+function npmErrors(root: string, first: string, rest: readonly string[]): string[] {
   if (NPM_OWN.has(first)) return [];
   const { scripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { scripts: Record<string, string> };
   const name = rest[0] ?? '';
@@ -47,14 +47,14 @@ function npmComplaint(root: string, first: string, rest: readonly string[]): str
     .map((flag) => `${script} has no ${flag}`);
 }
 
-async function verbComplaint(root: string, words: readonly string[], mode: Mode): Promise<string[]> {
+async function cliErrors(root: string, words: readonly string[], mode: Mode): Promise<string[]> {
   const [verb = '', ...argv] = words;
   const line = `quilt-swarm ${words.join(' ')}`;
   if (verb === '--help' || verb === '--version') return [];
-  if (isAddress(verb)) return verbComplaint(root, ['run', ...words], mode);
+  if (isAddress(verb)) return cliErrors(root, ['run', ...words], mode);
   // Each command is defined in a file with its name, which test/smoke/completion.test.ts verifies.
   if (!/^[a-z]+$/.test(verb) || !existsSync(join(root, `node/commands/${verb}.ts`))) return [`${line}: unknown command ${verb}`];
-  const { command: define } = (await import(`../../node/commands/${verb}.ts`)) as VerbModule;
+  const { command: define } = (await import(`../../node/commands/${verb}.ts`)) as CommandModule;
   const command = define();
   command.exitOverride().configureOutput({ writeErr: () => {}, writeOut: () => {} });
   command.action(() => {});

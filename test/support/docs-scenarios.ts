@@ -1,7 +1,7 @@
 // Completes the scenario fragments in the manual so that they can be validated. Top-level sections are added to a scenario
 // that defines everything they may refer to. Group keys are put into a group of the endpoint type that the heading names.
 
-import { scenarioShape } from '../../scenarios/schema.ts';
+import { scenarioSchema } from '../../scenarios/schema.ts';
 import { keysOf } from './docs.ts';
 
 type Mapping = Readonly<Record<string, unknown>>;
@@ -22,28 +22,28 @@ const TYPES: Readonly<Record<string, Mapping>> = {
 
 const typeOf = (heading: string): string => Object.keys(TYPES).find((type) => heading.toLowerCase().split(/\W+/).includes(type)) ?? 'http';
 
-function wholeGroup(part: Mapping, heading: string, length = '10s'): Mapping {
+function completeGroup(part: Mapping, heading: string, length = '10s'): Mapping {
   const type = typeof part.type === 'string' ? part.type : typeOf(heading);
   const load = { shape: [{ step: '100%', for: length }], ...(part.perMeeting === undefined ? { endpoints: 3 } : {}) };
   return { type, load, behavior: TYPES[type], ...part };
 }
 
 /** Returns `given` itself if it is already a complete scenario. */
-export function wholeScenario(given: Mapping, heading: string): Mapping {
+export function completeScenario(given: Mapping, heading: string): Mapping {
   if (given.name !== undefined && given.groups !== undefined) return given;
-  const sections = Object.keys(keysOf(scenarioShape) ?? {});
+  const sections = Object.keys(keysOf(scenarioSchema) ?? {});
   const hasSections = Object.keys(given).every((key) => sections.includes(key) && (key !== 'data' || isMapping(given.data)));
   const around = {
     name: 'part',
     targets: { api: 'http://127.0.0.1:1', rooms: 'ws://127.0.0.1:1', events: 'ws://127.0.0.1:1' },
     meetings: { count: 3, provision: { url: 'http://127.0.0.1:1/', save: { id: '$.id', passcode: '$.passcode' } } },
   };
-  if (!hasSections) return { ...around, groups: { visitors: wholeGroup({ meetings: 'round-robin', ...given }, heading) } };
+  if (!hasSections) return { ...around, groups: { visitors: completeGroup({ meetings: 'round-robin', ...given }, heading) } };
   const hasFaults = given.faults !== undefined;
   const groups = isMapping(given.groups) ? given.groups : { visitors: {}, ...(hasFaults ? { callers: { type: 'sip' } } : {}) };
   const whole = Object.entries(groups).map(([name, part]) => [
     name,
-    wholeGroup(isMapping(part) ? part : {}, heading, hasFaults ? '1h' : undefined),
+    completeGroup(isMapping(part) ? part : {}, heading, hasFaults ? '1h' : undefined),
   ]);
   return { ...around, ...given, groups: Object.fromEntries(whole) };
 }

@@ -2,32 +2,32 @@
 // It reports the errors that promtool would: order, types, names, escapes, duplicate series, decreasing buckets and
 // inconsistent counts.
 
-export interface ReadSample {
+export interface ParsedSample {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;
 }
 
-export interface ReadPage {
-  readonly samples: readonly ReadSample[];
+export interface ParsedExposition {
+  readonly samples: readonly ParsedSample[];
   readonly types: ReadonlyMap<string, string>;
-  readonly complaints: readonly string[];
+  readonly errors: readonly string[];
 }
 
 const NAME = '[a-zA-Z_:][a-zA-Z0-9_:]*';
 const SAMPLE = new RegExp(`^(${NAME})(?:\\{(.*)\\})? (NaN|[+-]Inf|[-+0-9.eE]+)$`);
 const LABEL = /^([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\\n]|\\["\\n])*)"(?:,|$)/;
 
-function readLabels(text: string, complain: (what: string) => void): Record<string, string> {
+function readLabels(text: string, reportError: (what: string) => void): Record<string, string> {
   const labels: Record<string, string> = {};
   for (let rest = text; rest !== ''; ) {
     const match = LABEL.exec(rest);
     if (match === null) {
-      complain(`invalid labels at ${rest}`);
+      reportError(`invalid labels at ${rest}`);
       return labels;
     }
     const [whole, name = '', value = ''] = match;
-    if (Object.hasOwn(labels, name)) complain(`duplicate label ${name}`);
+    if (Object.hasOwn(labels, name)) reportError(`duplicate label ${name}`);
     labels[name] = value.replaceAll(/\\(.)/g, (_all, character) => (character === 'n' ? '\n' : character));
     rest = rest.slice(whole.length);
   }
@@ -38,63 +38,63 @@ const numberOf = (text: string): number =>
   text === '+Inf' ? Number.POSITIVE_INFINITY : text === '-Inf' ? Number.NEGATIVE_INFINITY : Number(text);
 
 /** Whether a sample name belongs to the family, based on its suffix. */
-function belongs(name: string, family: string, type: string, isOpen: boolean): boolean {
+function belongs(name: string, family: string, type: string, isOpenMetrics: boolean): boolean {
   if (type === 'histogram') return [`${family}_bucket`, `${family}_sum`, `${family}_count`].includes(name);
-  if (type === 'counter' && isOpen) return name === `${family}_total`;
+  if (type === 'counter' && isOpenMetrics) return name === `${family}_total`;
   return name === family;
 }
 
-export function readExposition(page: string, isOpen = false): ReadPage {
-  const samples: ReadSample[] = [];
+export function readExposition(page: string, isOpenMetrics = false): ParsedExposition {
+  const samples: ParsedSample[] = [];
   const types = new Map<string, string>();
   const complaints: string[] = [];
   const seen = new Set<string>();
   let family = '';
   if (!page.endsWith('\n')) complaints.push('the last line does not end');
   const lines = page.split('\n').slice(0, -1);
-  if (isOpen && lines.pop() !== '# EOF') complaints.push('no # EOF at the end');
+  if (isOpenMetrics && lines.pop() !== '# EOF') complaints.push('no # EOF at the end');
   for (const [index, line] of lines.entries()) {
-    const complain = (what: string): void => void complaints.push(`line ${index + 1}: ${what}: ${line.slice(0, 120)}`);
+    const reportError = (what: string): void => void complaints.push(`line ${index + 1}: ${what}: ${line.slice(0, 120)}`);
     const meta = new RegExp(`^# (HELP|TYPE|UNIT) (${NAME}) (.*)$`).exec(line);
     if (meta !== null) {
       const [, what = '', name = '', text = ''] = meta;
       if (what === 'TYPE') {
-        if (types.has(name)) complain('TYPE twice');
-        if (!['counter', 'gauge', 'histogram'].includes(text)) complain('unknown type');
-        if (!isOpen && text === 'counter' && !name.endsWith('_total')) complain('a counter whose name does not end in _total');
+        if (types.has(name)) reportError('TYPE twice');
+        if (!['counter', 'gauge', 'histogram'].includes(text)) reportError('unknown type');
+        if (!isOpenMetrics && text === 'counter' && !name.endsWith('_total')) reportError('a counter whose name does not end in _total');
         types.set(name, text);
         family = name;
-      } else if (what === 'HELP' && text === '') complain('no help');
-      else if (what === 'UNIT' && !(isOpen && name.endsWith(`_${text}`))) complain('a unit that is not the last word');
+      } else if (what === 'HELP' && text === '') reportError('no help');
+      else if (what === 'UNIT' && !(isOpenMetrics && name.endsWith(`_${text}`))) reportError('a unit that is not the last word');
       continue;
     }
     const match = SAMPLE.exec(line);
     if (match === null) {
-      complain('neither a comment nor a sample');
+      reportError('neither a comment nor a sample');
       continue;
     }
     const [, name = '', labelText = '', value = ''] = match;
     const type = types.get(family) ?? '';
-    if (!belongs(name, family, type, isOpen)) complain(`does not belong to ${family}`);
-    const labels = readLabels(labelText, complain);
+    if (!belongs(name, family, type, isOpenMetrics)) reportError(`does not belong to ${family}`);
+    const labels = readLabels(labelText, reportError);
     const key = `${name}${JSON.stringify(Object.entries(labels).sort())}`;
-    if (seen.has(key)) complain('a series twice');
+    if (seen.has(key)) reportError('a series twice');
     seen.add(key);
     const number = numberOf(value);
-    if (type !== 'gauge' && !(number >= 0)) complain('a count below zero');
+    if (type !== 'gauge' && !(number >= 0)) reportError('a count below zero');
     samples.push({ name, labels, value: number });
   }
-  return { samples, types, complaints: [...complaints, ...histogramComplaints(samples, types)] };
+  return { samples, types, errors: [...complaints, ...histogramErrors(samples, types)] };
 }
 
-function histogramComplaints(samples: readonly ReadSample[], types: ReadonlyMap<string, string>): string[] {
+function histogramErrors(samples: readonly ParsedSample[], types: ReadonlyMap<string, string>): string[] {
   const complaints: string[] = [];
   for (const [family, type] of types) {
     if (type !== 'histogram') continue;
     const keyOf = ({ le: _le, ...rest }: Readonly<Record<string, string>>): string => JSON.stringify(Object.entries(rest).sort());
     const counts = new Map(samples.filter(({ name }) => name === `${family}_count`).map(({ labels, value }) => [keyOf(labels), value]));
     const sums = new Set(samples.filter(({ name }) => name === `${family}_sum`).map(({ labels }) => keyOf(labels)));
-    const last = new Map<string, ReadSample>();
+    const last = new Map<string, ParsedSample>();
     for (const sample of samples.filter(({ name }) => name === `${family}_bucket`)) {
       const key = keyOf(sample.labels);
       const before = last.get(key);

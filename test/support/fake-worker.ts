@@ -11,7 +11,7 @@ import { createWorkerHost } from '../../node/worker/host.ts';
 import type { FromWorker, ToWorker } from '../../node/worker/protocol.ts';
 import { parseScenario } from '../../scenarios/parse.ts';
 
-export interface Lived {
+export interface RecordedSession {
   readonly endpointIndex: number;
   readonly lifeIndex: number;
   readonly startedMs: number;
@@ -22,32 +22,32 @@ export interface Lived {
 }
 
 /** The behavior of the test endpoint. By default it joins immediately and leaves as soon as it is aborted. */
-export type Behave = (context: EndpointContext, lived: Lived) => Promise<void>;
+export type EndpointBehavior = (context: EndpointContext, session: RecordedSession) => Promise<void>;
 
-export const leaveWhenAsked: Behave = (context) => {
+export const leaveOnAbort: EndpointBehavior = (context) => {
   context.joined();
   return new Promise((resolve) => context.signal.addEventListener('abort', () => resolve()));
 };
 
 export interface FakeWorker {
   readonly sent: FromWorker[];
-  readonly lives: Lived[];
+  readonly sessions: RecordedSession[];
   readonly shards: readonly Shard[];
   readonly send: (message: ToWorker) => void;
   /** Loads a shard with T0 at the start of the test. */
   readonly load: (shard: Shard, options?: { fromMs?: number; restartRatePerS?: number }) => void;
   readonly nowMs: () => number;
   /** Advances time, and runs timers and promises. */
-  readonly pass: (ms: number) => Promise<void>;
+  readonly advance: (ms: number) => Promise<void>;
   readonly activeCount: () => number;
   readonly of: <T extends FromWorker['type']>(type: T) => Extract<FromWorker, { type: T }>[];
 }
 
 const fakeNowMs = (): number => Number(vi.getMockedSystemTime());
 
-export async function startFakeWorker(scenario: object, behave: Behave = leaveWhenAsked): Promise<FakeWorker> {
+export async function startFakeWorker(scenario: object, behave: EndpointBehavior = leaveOnAbort): Promise<FakeWorker> {
   const sent: FromWorker[] = [];
-  const lives: Lived[] = [];
+  const sessions: RecordedSession[] = [];
   const startedAtMs = fakeNowMs();
   const nowMs = (): number => fakeNowMs() - startedAtMs + 1000;
   const type: EndpointType<unknown> = {
@@ -60,14 +60,22 @@ export async function startFakeWorker(scenario: object, behave: Behave = leaveWh
     async prepare() {
       const create = (context: EndpointContext) => ({
         async run() {
-          const { endpointIndex, lifeIndex, dueMs, values } = context;
-          const lived: Lived = { endpointIndex, lifeIndex, startedMs: nowMs(), dueMs, stoppedMs: null, reason: null, values };
-          lives.push(lived);
+          const { endpointIndex, sessionIndex, dueMs, values } = context;
+          const session: RecordedSession = {
+            endpointIndex,
+            lifeIndex: sessionIndex,
+            startedMs: nowMs(),
+            dueMs,
+            stoppedMs: null,
+            reason: null,
+            values,
+          };
+          sessions.push(session);
           context.signal.addEventListener('abort', () => {
-            lived.reason = context.signal.reason;
+            session.reason = context.signal.reason;
           });
-          await behave(context, lived);
-          lived.stoppedMs = nowMs();
+          await behave(context, session);
+          session.stoppedMs = nowMs();
         },
       });
       return { create, close: async () => {} };
@@ -99,14 +107,14 @@ export async function startFakeWorker(scenario: object, behave: Behave = leaveWh
   if (sent[0]?.type !== 'ready') throw new Error(JSON.stringify(sent));
   return {
     sent,
-    lives,
+    sessions,
     shards: makePlan(parsed.value).shards,
     send: (message) => host.handle(message),
     load: (shard, { fromMs = 0, restartRatePerS = 1000 } = {}) =>
       host.handle({ type: 'load', id: `${shard.id}.1`, shard, t0Ms: t0Ms - fromMs, fromMs, restartRatePerS, scales: [] }),
     nowMs,
-    pass: async (ms) => void (await vi.advanceTimersByTimeAsync(ms)),
-    activeCount: () => lives.filter(({ stoppedMs }) => stoppedMs === null).length,
+    advance: async (ms) => void (await vi.advanceTimersByTimeAsync(ms)),
+    activeCount: () => sessions.filter(({ stoppedMs }) => stoppedMs === null).length,
     of: (type) => sent.filter((message) => message.type === type) as never,
   };
 }

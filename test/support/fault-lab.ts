@@ -1,19 +1,19 @@
 // Runs a scout's fault executor without a swarm, with real watchdogs and a real journal in a temporary folder.
 
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
-import type { Hands } from '../../node/goblin/hands.ts';
-import type { Outcome, Surroundings } from '../../node/goblin/types.ts';
+import type { FaultExecutor } from '../../node/goblin/hands.ts';
+import type { FaultOutcome, PeerContext } from '../../node/goblin/types.ts';
 import type { Fault } from '../../node/plan/fault-types.ts';
 import { parseScoutFile, type ScoutFile } from '../../node/scout/allow-file.ts';
 
 /** A duration that no test waits for. */
 export const LONG_MS = 240_000;
 
-export const SURROUNDINGS: Surroundings = {
+export const PEER_CONTEXT: PeerContext = {
   runId: 'first',
   labels: { zone: 'a' },
   peers: [{ labels: { zone: 'b' }, addresses: ['10.77.0.2'] }],
-  lifelines: [],
+  swarmListeners: [],
 };
 
 export function scoutFileOf(written: unknown): ScoutFile {
@@ -33,20 +33,20 @@ export const faultOf = (type: string, options: unknown, forMs = LONG_MS): Fault 
   forMs,
 });
 
-export interface Playing {
-  readonly first: Promise<Outcome>;
-  readonly last: Promise<Outcome>;
-  heal(): Promise<Outcome>;
+export interface RunningInjection {
+  readonly first: Promise<FaultOutcome>;
+  readonly last: Promise<FaultOutcome>;
+  heal(): Promise<FaultOutcome>;
 }
 
-let plays = 0;
+let injectionCount = 0;
 
-export function play(hands: Hands, fault: Fault, atMs = monotonicNowMs()): Playing {
-  const id = `play-${plays++}`;
-  const first = Promise.withResolvers<Outcome>();
-  const last = Promise.withResolvers<Outcome>();
+export function inject(hands: FaultExecutor, fault: Fault, atMs = monotonicNowMs()): RunningInjection {
+  const id = `play-${injectionCount++}`;
+  const first = Promise.withResolvers<FaultOutcome>();
+  const last = Promise.withResolvers<FaultOutcome>();
   hands.renew(monotonicNowMs() + LONG_MS);
-  hands.carryOut({ id, fault, atMs, seed: 1, surroundings: SURROUNDINGS }, (outcome) => {
+  hands.apply({ id, fault, atMs, seed: 1, peerContext: PEER_CONTEXT }, (outcome) => {
     first.resolve(outcome);
     if (outcome.is !== 'applied') last.resolve(outcome);
   });

@@ -5,7 +5,7 @@
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-export type Fault =
+export type ProxyFault =
   | { readonly kind: 'answer'; readonly status: number; readonly body?: string }
   | { readonly kind: 'cut'; readonly afterBytes: number }
   | { readonly kind: 'alter' }
@@ -24,7 +24,7 @@ export interface FaultProxy {
   readonly url: string;
   readonly seen: SeenRequest[];
   /** Returns the fault to inject, or null to forward the request. */
-  choose: (request: SeenRequest) => Fault | null;
+  choose: (request: SeenRequest) => ProxyFault | null;
   close(): Promise<void>;
 }
 
@@ -42,7 +42,7 @@ export async function startFaultProxy(targetUrl: string): Promise<FaultProxy> {
     act(choose(one), incoming, response);
   });
 
-  function act(fault: Fault | null, incoming: IncomingMessage, response: ServerResponse): void {
+  function act(fault: ProxyFault | null, incoming: IncomingMessage, response: ServerResponse): void {
     if (fault === null || fault.kind === 'alter' || fault.kind === 'lose-answer') return pass(incoming, response, fault);
     if (fault.kind === 'silence') return void incoming.resume();
     if (fault.kind === 'answer') {
@@ -57,17 +57,17 @@ export async function startFaultProxy(targetUrl: string): Promise<FaultProxy> {
     });
   }
 
-  function pass(incoming: IncomingMessage, response: ServerResponse, fault: Fault | null): void {
+  function pass(incoming: IncomingMessage, response: ServerResponse, fault: ProxyFault | null): void {
     const { method, url: path, headers } = incoming;
-    const outgoing = request({ host: target.hostname, port: target.port, method, path, headers, agent: false }, (answer) => {
+    const outgoing = request({ host: target.hostname, port: target.port, method, path, headers, agent: false }, (upstreamResponse) => {
       if (fault?.kind === 'lose-answer') {
-        answer.resume();
-        answer.on('end', () => incoming.socket.destroy());
+        upstreamResponse.resume();
+        upstreamResponse.on('end', () => incoming.socket.destroy());
         return;
       }
-      response.writeHead(answer.statusCode ?? 502, answer.headers);
+      response.writeHead(upstreamResponse.statusCode ?? 502, upstreamResponse.headers);
       if (method === 'HEAD') response.end();
-      else answer.pipe(response);
+      else upstreamResponse.pipe(response);
     });
     outgoing.on('error', () => {
       // Swift sends a body in response to HEAD, which causes a parse error after the response has been delivered.

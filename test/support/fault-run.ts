@@ -2,8 +2,8 @@
 // each with its own group. Arrivals are Poisson distributed; latencies are log-normal with outliers.
 
 import { createRng, type Rng } from '../../node/base/rng.ts';
-import type { Play, PlayHost } from '../../node/goblin/types.ts';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
+import type { Injection, InjectionHost } from '../../node/goblin/types.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
 import { createStatistics, type Statistics } from '../../node/report/stats.ts';
 import type { Series, TypeMetrics, Window } from '../../node/report/stats-types.ts';
 import { summarize } from '../../node/report/summary.ts';
@@ -16,22 +16,25 @@ import { CLEAN_HEALTH } from './windows.ts';
 export const T0_MS = 1_000_000;
 export const SECONDS = 70;
 
-export interface Second {
+export interface TrafficSecond {
   readonly endpoints?: number;
   readonly active?: number;
   readonly perS?: number;
   readonly latencyMs?: number;
-  readonly errorShare?: number;
+  readonly errorRate?: number;
   readonly mos?: number;
 }
 
-export interface Told {
+export interface ReportedWindow {
   readonly node: string;
   readonly window: Window;
 }
 
 /** Returns the windows of a node. `fill` records one second and returns any additional window fields. */
-export function windowsOf(node: string, fill: (second: number, statistics: Statistics) => Partial<Window> & { rows?: Series[] }): Told[] {
+export function windowsOf(
+  node: string,
+  fill: (second: number, statistics: Statistics) => Partial<Window> & { rows?: Series[] },
+): ReportedWindow[] {
   const statistics = createStatistics();
   return Array.from({ length: SECONDS }, (_, second) => {
     const { rows = [], ...rest } = fill(second, statistics);
@@ -49,13 +52,13 @@ const exponential = ({ float }: Rng): number => -Math.log(1 - float());
 const normal = (rng: Rng): number => Math.sqrt(2 * exponential(rng)) * Math.cos(2 * Math.PI * rng.float());
 
 /** Generates traffic for a group. The node and its region have the same name as the group. */
-export function traffic(group: 'east' | 'west', seed: number, at: (second: number) => Second = () => ({})): Told[] {
+export function traffic(group: 'east' | 'west', seed: number, at: (second: number) => TrafficSecond = () => ({})): ReportedWindow[] {
   const rng = createRng(seed);
   return windowsOf(group, (second, statistics) => {
-    const { endpoints = 40, active = endpoints, perS = active, latencyMs = 50, errorShare = 0, mos } = at(second);
+    const { endpoints = 40, active = endpoints, perS = active, latencyMs = 50, errorRate = 0, mos } = at(second);
     const latency = statistics.trend('http_req_duration', { group });
     for (let time = exponential(rng); time < perS; time += exponential(rng)) {
-      if (rng.float() < errorShare) statistics.error('target', group, 'reset', 'reset');
+      if (rng.float() < errorRate) statistics.error('target', group, 'reset', 'reset');
       else latency.record(latencyMs * Math.exp(0.4 * normal(rng)) * (rng.float() < 0.002 ? 5 : 1));
     }
     if (mos !== undefined) statistics.trend('sip_mos', { group }).record(mos + 0.03 * normal(rng));
@@ -63,7 +66,13 @@ export function traffic(group: 'east' | 'west', seed: number, at: (second: numbe
   });
 }
 
-export function playOf(name: string, fromS: number, toS: number, changes: Partial<Play> = {}, host: Partial<PlayHost> = {}): Play {
+export function injectionOf(
+  name: string,
+  fromS: number,
+  toS: number,
+  changes: Partial<Injection> = {},
+  host: Partial<InjectionHost> = {},
+): Injection {
   const times = { appliedSwarmMs: T0_MS + fromS * 1000, healedSwarmMs: T0_MS + toS * 1000 };
   return {
     id: `${name}-${fromS}`,
@@ -117,19 +126,19 @@ export const factsOf = (changes: Partial<SummaryFacts>): SummaryFacts =>
     ...changes,
   });
 
-export function summaryOf(told: readonly Told[], changes: Partial<SummaryFacts>, pointsMax = 3600): Summary {
+export function summaryOf(windows: readonly ReportedWindow[], changes: Partial<SummaryFacts>, pointsMax = 3600): Summary {
   const places = { labelsOf: (node: string) => nodeOf(node).labels, isKept: (metric: string) => /^(http|sip)_/.test(metric) };
   const aggregate = createAggregate({ isWinner: () => true, places, pointsMax });
-  for (const { node, window } of told) absorb(aggregate, node, window);
+  for (const { node, window } of windows) addWindowToAggregate(aggregate, node, window);
   return summarize(aggregate, factsOf(changes));
 }
 
 /** Traffic profiles in which no fault affects the target. */
-export const QUIET: Readonly<Record<string, (second: number) => Second>> = {
+export const UNAFFECTED_PROFILES: Readonly<Record<string, (second: number) => TrafficSecond>> = {
   steady: () => ({ mos: 4.3 }),
-  'usual errors': () => ({ errorShare: 0.02 }),
-  'rare errors': () => ({ errorShare: 0.001 }),
+  'usual errors': () => ({ errorRate: 0.02 }),
+  'rare errors': () => ({ errorRate: 0.001 }),
   sparse: () => ({ perS: 0.5 }),
-  'ramp up': (second) => ({ endpoints: 1 + second, latencyMs: 30 + second, errorShare: 0.02 }),
+  'ramp up': (second) => ({ endpoints: 1 + second, latencyMs: 30 + second, errorRate: 0.02 }),
   'ramp down': (second) => ({ endpoints: Math.min(80, 2 * (SECONDS - second)) }),
 };

@@ -6,15 +6,15 @@
 
 import { execSync, spawn } from 'node:child_process';
 import { existsSync, globSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
-import { openHostHands } from '../../node/commands/parts/host-hands.ts';
-import type { Outcome } from '../../node/goblin/types.ts';
+import { openHostFaultExecutor } from '../../node/commands/parts/host-hands.ts';
+import type { FaultOutcome } from '../../node/goblin/types.ts';
 import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
-import { allPids, findProcesses, isStopped, maybeSignal, textOf } from '../../node/scout/processes.ts';
-import { faultOf, LONG_MS, play, scoutFileOf } from './fault-lab.ts';
+import { allPids, findProcesses, isStopped, readTextOrEmpty, trySignal } from '../../node/scout/processes.ts';
+import { faultOf, inject, LONG_MS, scoutFileOf } from './fault-lab.ts';
 import { until } from './until.ts';
 
-export interface Staged {
-  readonly outcomes: readonly Outcome[];
+export interface FaultSandboxResult {
+  readonly outcomes: readonly FaultOutcome[];
   readonly before: Record<string, unknown>;
   readonly during: Record<string, unknown>;
   readonly after: Record<string, unknown>;
@@ -32,61 +32,61 @@ sh(`mount -t tmpfs -o size=32m stage /srv; cd /srv; mkdir recordings; truncate -
 
 const isUnified = existsSync('/sys/fs/cgroup/cgroup.controllers');
 const folders = (isUnified ? [''] : ['/cpu', '/memory', '/blkio']).map((controller) => `/sys/fs/cgroup${controller}${cgroup}`);
-const inCgroups = (pattern: string): string[] => folders.flatMap((folder) => globSync(`${folder}/${pattern}`).sort().map(textOf));
+const inCgroups = (pattern: string): string[] => folders.flatMap((folder) => globSync(`${folder}/${pattern}`).sort().map(readTextOrEmpty));
 const faked = `env LD_PRELOAD=${globSync('/usr/lib/*/faketime/libfaketime.so.1')[0]} FAKETIME_TIMESTAMP_FILE=/srv/clock FAKETIME_NO_CACHE=1`;
 sh('mount -t tmpfs stage /dev/shm');
 writeFileSync('/srv/start', `${folders.map((folder) => `echo $$ > ${folder}/cgroup.procs`).join('\n')}\nexec ${faked} sleep 600`);
 const mixer = { cgroup, start: ['sh', '/srv/start'], clockFile: '/srv/clock' };
 const commands = { 'switch-off': { run: ['touch', '/srv/recordings/off'], undo: ['rm', '-f', '/srv/recordings/off'] } };
 const allow = { faults: 'all', processes: 'all', ports: 'all', peers: 'all', paths: ['/srv'], commands };
-const hands = openHostHands(scoutFileOf({ processes: { mixer }, allow }), '/srv/journal');
+const executor = openHostFaultExecutor(scoutFileOf({ processes: { mixer }, allow }), '/srv/journal');
 const isUp = (): boolean => findProcesses({ comm: 'sleep' }).length > 0;
 
 const state = () => ({
   rules: sh('nft -a list ruleset; tc -d qdisc show; ip -4 route'),
   files: readdirSync('/srv/recordings'),
   isFull: sh('stat -f -c %a /srv/recordings') === '0\n',
-  offset: textOf('/srv/clock'),
+  offset: readTextOrEmpty('/srv/clock'),
   hoursAhead: Math.abs(Math.round(Number(sh(`echo $(($(${faked} date +%s) - $(date +%s)))`)) / 3600)),
   throttles: inCgroups('{io.max,blkio.throttle.*_device}'),
   members: inCgroups('cgroup.procs').map((pids) => pids.split('\n').length - 1),
   mixers: findProcesses(mixer).map((each) => [
     isStopped(each),
-    textOf(`/proc/${each.pid}/limits`),
-    textOf(`/proc/${each.pid}/oom_score_adj`),
+    readTextOrEmpty(`/proc/${each.pid}/limits`),
+    readTextOrEmpty(`/proc/${each.pid}/oom_score_adj`),
   ]),
 });
-const processes = (): string[] => allPids().flatMap((pid) => textOf(`/proc/${pid}/cmdline`) || []);
+const processes = (): string[] => allPids().flatMap((pid) => readTextOrEmpty(`/proc/${pid}/cmdline`) || []);
 
-async function stage(): Promise<Staged> {
+async function runFault(): Promise<FaultSandboxResult> {
   const type = (await loadFaultTypes()).get(name);
   const startMixer = () => spawn('sh', ['/srv/start'], { stdio: 'ignore' }).unref();
   startMixer();
-  await until('the mixer runs', () => isUp() && textOf(`/proc/${findProcesses(mixer)[0]?.pid}/stat`).includes(') S '));
+  await until('the mixer runs', () => isUp() && readTextOrEmpty(`/proc/${findProcesses(mixer)[0]?.pid}/stat`).includes(') S '));
   const before = { ...state(), processes: processes() };
-  const calm = JSON.stringify(state());
-  const isMoment = type?.isMoment?.(type.options.parse(type.example)) === true;
-  const playing = play(hands, faultOf(name, type?.example, isMoment ? 0 : LONG_MS));
-  const first = await playing.first;
+  const baseline = JSON.stringify(state());
+  const isInstantaneous = type?.isInstantaneous?.(type.options.parse(type.example)) === true;
+  const injection = inject(executor, faultOf(name, type?.example, isInstantaneous ? 0 : LONG_MS));
+  const first = await injection.first;
   let during = state();
   await until('the fault takes effect', () => {
     during = state();
-    return first.is !== 'applied' || JSON.stringify(during) !== calm;
+    return first.is !== 'applied' || JSON.stringify(during) !== baseline;
   });
-  const last = await playing.heal();
-  await hands.close();
+  const last = await injection.heal();
+  await executor.close();
   // Restart the process, as its supervisor would.
-  if (isMoment && !isUp()) startMixer();
+  if (isInstantaneous && !isUp()) startMixer();
   await until('the mixer runs', isUp);
   return { outcomes: [first, last], before, during, after: { ...state(), processes: processes() }, journal: globSync('/srv/journal/*') };
 }
 
 for (const folder of folders) mkdirSync(folder);
 try {
-  process.stdout.write(JSON.stringify(await stage()));
+  process.stdout.write(JSON.stringify(await runFault()));
 } finally {
-  await hands.close();
-  for (const each of findProcesses(mixer)) maybeSignal(each, 'SIGKILL');
+  await executor.close();
+  for (const each of findProcesses(mixer)) trySignal(each, 'SIGKILL');
   await until('the cgroups are empty', () => inCgroups('cgroup.procs').join('') === '');
   for (const folder of folders) rmdirSync(folder);
 }

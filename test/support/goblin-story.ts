@@ -3,22 +3,22 @@
 
 import type { NodeId } from '../../node/core/messages.ts';
 import type { NodeState } from '../../node/core/state.ts';
-import { permitOf } from '../../node/goblin/book.ts';
-import type { Hands } from '../../node/goblin/hands.ts';
-import { playsOf } from '../../node/goblin/plays.ts';
-import { createRecent, type Recent } from '../../node/goblin/recent.ts';
-import type { FaultOrder, Outcome, Play } from '../../node/goblin/types.ts';
-import type { PlannedFault, Timetable } from '../../node/plan/fault-types.ts';
+import { permitCommandOf } from '../../node/goblin/book.ts';
+import type { FaultExecutor } from '../../node/goblin/hands.ts';
+import { injectionsOf } from '../../node/goblin/plays.ts';
+import { createRecentThresholds, type RecentThresholds } from '../../node/goblin/recent.ts';
+import type { FaultCommand, FaultOutcome, Injection } from '../../node/goblin/types.ts';
+import type { FaultSchedule, PlannedFault } from '../../node/plan/fault-types.ts';
 import type { NoteRow } from '../../node/report/notes.ts';
 import type { Window } from '../../node/report/stats-types.ts';
 import type { Threshold } from '../../node/report/threshold-syntax.ts';
 import type { RuntimeClock } from '../../node/runtime/components.ts';
-import { NodeGoblin } from '../../node/runtime/node-goblin.ts';
+import { NodeFaultScheduler } from '../../node/runtime/node-goblin.ts';
 import { configOf, createStory, manifestOf, planOf, shardOf, signedForTests } from './story.ts';
 
 const STEP_MS = 50;
 
-export const failed = (operator: Threshold['operator']): Threshold => ({
+export const failedThreshold = (operator: Threshold['operator']): Threshold => ({
   metric: 'failed',
   tags: {},
   aggregation: { name: 'rate' },
@@ -46,21 +46,21 @@ export const faultOf = (name: string, over: Partial<PlannedFault> = {}): Planned
 });
 
 /** A recorded fault injection. Times are relative to T0. */
-export interface Deed {
+export interface RecordedInjection {
   readonly node: NodeId;
   readonly name: string;
   readonly fromMs: number;
   toMs: number | null;
 }
 
-export interface GoblinStoryInit extends Partial<Timetable> {
+export interface FaultSchedulerHarnessInit extends Partial<FaultSchedule> {
   /** One letter per scout, naming its zone. */
   readonly zones?: string;
   readonly seed?: number;
   readonly durationMs?: number;
-  readonly isFailing?: (atMs: number, deeds: readonly Deed[]) => boolean;
-  readonly refusing?: readonly NodeId[];
-  readonly healing?: Outcome;
+  readonly isFailing?: (atMs: number, injections: readonly RecordedInjection[]) => boolean;
+  readonly rejectingNodes?: readonly NodeId[];
+  readonly healOutcome?: FaultOutcome;
   readonly healMs?: number;
 }
 
@@ -74,14 +74,14 @@ const windowOf = (startMs: number, isFailing: boolean): Window => ({
   health: { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] },
 });
 
-export function goblinStory(init: GoblinStoryInit) {
+export function createFaultSchedulerHarness(init: FaultSchedulerHarnessInit) {
   const { zones = 'ab', seed = 1, durationMs = 30_000, faults = [], steady = [], scoutsExpected = zones.length } = init;
-  const timetable: Timetable = { faults, steady, steadyOverMs: 2000, scoutsExpected };
+  const schedule: FaultSchedule = { faults, steady, steadyOverMs: 2000, scoutsExpected };
   const story = createStory(2, planOf([shardOf(0, { needsMeetings: false, stopMs: durationMs })], durationMs));
   const timers = new Set<{ readonly node: NodeId; readonly atMs: number; readonly callback: () => void }>();
-  const goblins = new Map<NodeId, NodeGoblin>();
-  const recents = new Map<NodeId, Recent>();
-  const deeds: Deed[] = [];
+  const schedulers = new Map<NodeId, NodeFaultScheduler>();
+  const recents = new Map<NodeId, RecentThresholds>();
+  const injections: RecordedInjection[] = [];
   const notes: NoteRow[] = [];
   const view = story.nodes.get('n0') as NodeState;
   const fromT0 = (ms: number): number => Math.round(ms - (view.chain.t0SwarmMs ?? Number.POSITIVE_INFINITY));
@@ -97,20 +97,22 @@ export function goblinStory(init: GoblinStoryInit) {
     },
   });
 
-  function handsOf(node: NodeId, { after, nowMs }: RuntimeClock): Hands {
+  function executorOf(node: NodeId, { after, nowMs }: RuntimeClock): FaultExecutor {
     const ends = new Map<string, () => void>();
     return {
-      refusal: async () => (init.refusing?.includes(node) ? 'its file does not allow pause' : null),
-      carryOut({ id, fault, atMs }, tell) {
-        const deed: Deed = { node, name: fault.name, fromMs: fromT0(atMs), toMs: null };
+      preflight: async () => (init.rejectingNodes?.includes(node) ? 'its file does not allow pause' : null),
+      apply({ id, fault, atMs }, tell) {
+        const injection: RecordedInjection = { node, name: fault.name, fromMs: fromT0(atMs), toMs: null };
         const end = (endMs: number): void => {
           for (const cancel of cancels) cancel();
-          deed.toMs = fromT0(endMs);
-          const outcome: Outcome = deeds.includes(deed) ? (init.healing ?? { is: 'healed' }) : { is: 'refused', why: 'called off' };
+          injection.toMs = fromT0(endMs);
+          const outcome: FaultOutcome = injections.includes(injection)
+            ? (init.healOutcome ?? { is: 'healed' })
+            : { is: 'refused', why: 'called off' };
           after(init.healMs ?? 0, () => tell(outcome, endMs));
         };
         const apply = (): void => {
-          deeds.push(deed);
+          injections.push(injection);
           tell({ is: 'applied', touched: [] }, atMs);
         };
         const cancels = [after(atMs - nowMs(), apply), after(atMs + fault.forMs - nowMs(), () => end(atMs + fault.forMs))];
@@ -122,60 +124,60 @@ export function goblinStory(init: GoblinStoryInit) {
     };
   }
 
-  function startGoblin(node: NodeId): void {
+  function startScheduler(node: NodeId): void {
     const state = story.nodes.get(node) as NodeState;
     const clock = clockOf(node);
-    const recent = createRecent(timetable, [{ name: 'failed', kind: 'rate', unit: 'percent', help: '' }]);
+    const recent = createRecentThresholds(schedule, [{ name: 'failed', kind: 'rate', unit: 'percent', help: '' }]);
     recents.set(node, recent);
-    const goblin = new NodeGoblin({
+    const scheduler = new NodeFaultScheduler({
       clock,
       state,
-      hands: handsOf(node, clock),
-      addresses: [`10.0.0.${goblins.size}`],
-      judgeRecent: (stretch, answer) => queueMicrotask(() => answer(recent.judge(stretch))),
+      executor: executorOf(node, clock),
+      addresses: [`10.0.0.${schedulers.size}`],
+      evaluateRecent: (stretch, answer) => queueMicrotask(() => answer(recent.evaluate(stretch))),
       emit: (event) => story.give(node, event),
       note: (note) => void (state === view && notes.push({ ...note, atMs: fromT0(story.nowMs()) })),
     });
-    goblins.set(node, goblin);
-    if (state.config.role === 'scout') goblin.wake();
-    else goblin.begin({ timetable, seed, durationMs });
+    schedulers.set(node, scheduler);
+    if (state.config.role === 'scout') scheduler.wake();
+    else scheduler.begin({ schedule, seed, durationMs });
   }
 
   function scout(node: NodeId, zone: string): void {
     story.join(node, { capabilities: { ...configOf(node, 2).capabilities, labels: { host: node, zone } } });
-    startGoblin(node);
+    startScheduler(node);
   }
 
-  const order = (fault: FaultOrder): void =>
+  const order = (fault: FaultCommand): void =>
     story.give('seed', { type: 'order', order: signedForTests({ order: 'fault', runId: 'run', fault }) });
 
-  async function stepWhile(goesOn: () => boolean): Promise<void> {
-    while (story.alive.size > 0 && goesOn()) {
+  async function stepWhile(condition: () => boolean): Promise<void> {
+    while (story.alive.size > 0 && condition()) {
       const nowMs = story.nowMs() + STEP_MS;
       story.until(nowMs);
       for (const timer of timers) if (timer.atMs <= nowMs && timers.delete(timer) && story.alive.has(timer.node)) timer.callback();
       await Promise.resolve();
       if (nowMs % 1000 !== 0) continue;
-      const window = windowOf(nowMs - 1000, init.isFailing?.(fromT0(nowMs - 1000), deeds) ?? false);
+      const window = windowOf(nowMs - 1000, init.isFailing?.(fromT0(nowMs - 1000), injections) ?? false);
       for (const recent of recents.values()) recent.add('n0', window, nowMs);
     }
   }
 
-  for (const node of story.nodes.keys()) startGoblin(node);
+  for (const node of story.nodes.keys()) startScheduler(node);
   for (const [index, zone] of [...zones].entries()) scout(`scout${index}`, zone);
-  for (const fault of faults) order(permitOf(fault));
+  for (const fault of faults) order(permitCommandOf(fault));
   const manifest = manifestOf({ onCoordinatorLoss: 'reelect', wallMsMax: durationMs + 60_000 });
   story.give('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest }) });
   return {
     story,
     view,
-    deeds,
+    deeds: injections,
     notes,
     scout,
     order,
     stepWhile,
     /** Runs until `ms` after T0, or by default until all nodes have exited. */
     until: (ms = Number.POSITIVE_INFINITY): Promise<void> => stepWhile(() => fromT0(story.nowMs()) < ms),
-    plays: (): Play[] => playsOf(view),
+    plays: (): Injection[] => injectionsOf(view),
   };
 }

@@ -3,36 +3,36 @@
 
 import { createRng, type Rng } from '../../node/base/rng.ts';
 import { encodeControl } from '../../node/h323/control/own-capabilities.ts';
-import { createControl } from '../../node/h323/control/session.ts';
-import type { ChannelKind, Control, ControlEvent, ControlInit, ControlOwner, ControlRequest } from '../../node/h323/control/types.ts';
+import { createH245Session } from '../../node/h323/control/session.ts';
+import type { ChannelKind, H245Event, H245Request, H245Session, H245SessionInit, H245SessionOwner } from '../../node/h323/control/types.ts';
 import { type ControlMessage, MultimediaSystemControlMessage } from '../../node/wire/h323/h245.ts';
-import { chosen, decodePer } from '../../node/wire/per/codec.ts';
+import { choiceName, decodePer } from '../../node/wire/per/codec.ts';
 
 export const TIMEOUT_MS = 5000;
 
-export interface SideInit extends Partial<Record<ChannelKind, readonly string[]>> {
+export interface H245SideInit extends Partial<Record<ChannelKind, readonly string[]>> {
   readonly host?: string;
-  readonly role?: ControlInit['role'];
+  readonly role?: H245SessionInit['role'];
   readonly random?: () => number;
 }
 
-export const namesOf = (messages: readonly ControlMessage[]): string[] => messages.map((message) => chosen(Object.values(message)[0]!));
+export const namesOf = (messages: readonly ControlMessage[]): string[] => messages.map((message) => choiceName(Object.values(message)[0]!));
 
-export class Side implements ControlOwner {
-  readonly control: Control;
+export class H245Side implements H245SessionOwner {
+  readonly control: H245Session;
   readonly random: () => number;
   readonly outbox: Uint8Array[] = [];
-  readonly events: ControlEvent[] = [];
+  readonly events: H245Event[] = [];
   readonly counts: string[] = [];
   readonly ends: string[] = [];
   #nowMs = 0;
 
-  constructor({ audio = ['PCMU', 'PCMA'], video, content, host = '192.0.2.1', role = 'terminal', random }: SideInit = {}) {
+  constructor({ audio = ['PCMU', 'PCMA'], video, content, host = '192.0.2.1', role = 'terminal', random }: H245SideInit = {}) {
     const stream = (codecs: readonly string[] | undefined, port: number) =>
       codecs?.length ? { codecs, bitsPerSecond: 256_000, rtp: { host, port }, rtcp: { host, port: port + 1 } } : null;
     const media = { audio: stream(audio, 5000), video: stream(video, 5002), content: stream(content, 5004), hasTelephoneEvents: true };
     this.random = random ?? createRng(1).float;
-    this.control = createControl(this, { media, role, timeoutMs: TIMEOUT_MS, name: 'Room' });
+    this.control = createH245Session(this, { media, role, timeoutMs: TIMEOUT_MS, name: 'Room' });
   }
 
   nowMs(): number {
@@ -43,7 +43,7 @@ export class Side implements ControlOwner {
     this.outbox.push(pdu);
   }
 
-  onControl(event: ControlEvent): void {
+  onControl(event: H245Event): void {
     this.events.push(event);
   }
 
@@ -62,7 +62,7 @@ export class Side implements ControlOwner {
   }
 
   /** Drains the outbox and returns the decoded messages. */
-  said(): ControlMessage[] {
+  takeSent(): ControlMessage[] {
     return this.outbox.splice(0).map((pdu) => {
       const decoded = decodePer(MultimediaSystemControlMessage, pdu);
       if (!decoded.ok) throw new Error(decoded.failure.detail);
@@ -71,10 +71,10 @@ export class Side implements ControlOwner {
   }
 
   /** Delivers the messages in one packet and returns the responses. */
-  hear(...messages: (ControlMessage | Uint8Array)[]): ControlMessage[] {
+  receive(...messages: (ControlMessage | Uint8Array)[]): ControlMessage[] {
     this.outbox.length = 0;
     this.control.receive(Buffer.concat(messages.map((one) => (one instanceof Uint8Array ? one : encodeControl(one)))));
-    return this.said();
+    return this.takeSent();
   }
 
   /** Advances the clock and returns the messages that the session sends as a result. */
@@ -82,7 +82,7 @@ export class Side implements ControlOwner {
     this.outbox.length = 0;
     this.#nowMs += ms;
     if (this.control.dueMs() <= this.#nowMs) this.control.expire();
-    return this.said();
+    return this.takeSent();
   }
 
   flows(direction: 'send' | 'receive'): string[] {
@@ -90,13 +90,13 @@ export class Side implements ControlOwner {
     return channels.map(({ kind, codec, payloadType }) => `${kind} ${codec.name} ${payloadType}`);
   }
 
-  refusals(request: ControlRequest): (string | null)[] {
+  rejections(request: H245Request): (string | null)[] {
     return this.events.flatMap((event) => (event.kind === 'response' && event.request === request ? [event.refusal] : []));
   }
 }
 
 /** Exchanges packets until both outboxes are empty or `packetsMax` packets have been delivered. */
-export function deliver(one: Side, other: Side, rng: Rng = createRng(1), packetsMax = 1000): void {
+export function deliver(one: H245Side, other: H245Side, rng: Rng = createRng(1), packetsMax = 1000): void {
   for (let count = 0; count < packetsMax && one.outbox.length + other.outbox.length > 0; count++) {
     const isFromOne = other.outbox.length === 0 || (one.outbox.length > 0 && rng.below(2) === 0);
     const [from, to] = isFromOne ? [one, other] : [other, one];

@@ -11,10 +11,10 @@ export const PEER_MESSAGES: ReadonlyMap<string, { readonly layer: Layer; readonl
     .map(([, layer, name, hex]) => [name!, { layer: layer as Layer, hex: hex! }]),
 );
 
-export const framed = (bytes: Uint8Array): Buffer => Buffer.from([3, 0, (bytes.length + 4) >> 8, bytes.length + 4, ...bytes]);
+export const frameTpkt = (bytes: Uint8Array): Buffer => Buffer.from([3, 0, (bytes.length + 4) >> 8, bytes.length + 4, ...bytes]);
 
 /** Returns a function that reassembles TPKT messages from arbitrary chunks. */
-export function unframing(onMessage: (bytes: Buffer) => void): (bytes: Uint8Array) => void {
+export function createTpktReader(onMessage: (bytes: Buffer) => void): (bytes: Uint8Array) => void {
   let rest = Buffer.alloc(0);
   return (bytes) => {
     rest = Buffer.concat([rest, bytes]);

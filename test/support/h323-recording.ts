@@ -6,19 +6,19 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Address, Tcp } from '../../node/h323/types.ts';
+import type { H323Address, Tcp } from '../../node/h323/types.ts';
 import type { UdpNetwork } from '../../node/media/udp.ts';
-import { framed, type Layer, unframing } from './h323-peer.ts';
+import { createTpktReader, frameTpkt, type Layer } from './h323-peer.ts';
 
-export interface Recorded {
+export interface RecordedH323Message {
   readonly story: string;
   readonly layer: Layer;
   readonly isSent: boolean;
-  readonly peer: Address;
+  readonly peer: H323Address;
   readonly bytes: Uint8Array;
 }
 
-export interface Decoded extends Recorded {
+export interface DecodedH323Message extends RecordedH323Message {
   /** Values by tshark field name. Multiple values are comma-separated. */
   readonly fields: Readonly<Record<string, string>>;
 }
@@ -28,12 +28,12 @@ const Q931_DISCRIMINATOR = 8;
 const PCAP_HEADER = Buffer.from('a1b2c3d40002000400000000000000000000ffff00000065', 'hex');
 
 /** Wraps `tcp` to record outgoing connections. */
-export function recordingTcp(tcp: Tcp, story: string, into: Recorded[]): Tcp {
+export function recordingTcp(tcp: Tcp, story: string, into: RecordedH323Message[]): Tcp {
   return {
     listen: (port, onPipe) => tcp.listen(port, onPipe),
     connect(peer, reader) {
       const recorder = (isSent: boolean) =>
-        unframing((bytes) => into.push({ story, layer: bytes[0] === Q931_DISCRIMINATOR ? 'q931' : 'h245', isSent, peer, bytes }));
+        createTpktReader((bytes) => into.push({ story, layer: bytes[0] === Q931_DISCRIMINATOR ? 'q931' : 'h245', isSent, peer, bytes }));
       const [sent, received] = [recorder(true), recorder(false)];
       const pipe = tcp.connect(peer, {
         onOpen: () => reader.onOpen(),
@@ -53,8 +53,8 @@ export function recordingTcp(tcp: Tcp, story: string, into: Recorded[]): Tcp {
   };
 }
 
-export function recordingUdp(network: UdpNetwork, story: string, into: Recorded[]): UdpNetwork {
-  const record = (isSent: boolean, peer: Address, bytes: Uint8Array) =>
+export function recordingUdp(network: UdpNetwork, story: string, into: RecordedH323Message[]): UdpNetwork {
+  const record = (isSent: boolean, peer: H323Address, bytes: Uint8Array) =>
     into.push({ story, layer: 'ras', isSent, peer, bytes: Buffer.from(bytes) });
   return {
     kind: network.kind,
@@ -85,7 +85,7 @@ export function recordingUdp(network: UdpNetwork, story: string, into: Recorded[
 const uint16 = (value: number): number[] => [value >> 8, value & 0xff];
 
 /** Builds a pcap record. Checksums and sequence numbers are omitted because tshark runs with TCP analysis disabled. */
-function packetOf({ layer, isSent, peer, bytes }: Recorded, ownPort: number): Buffer {
+function packetOf({ layer, isSent, peer, bytes }: RecordedH323Message, ownPort: number): Buffer {
   const ends = [
     { host: '127.0.0.1', port: ownPort },
     { host: peer.host, port: { q931: 1720, ras: 1719, h245: peer.port }[layer] },
@@ -96,13 +96,13 @@ function packetOf({ layer, isSent, peer, bytes }: Recorded, ownPort: number): Bu
   const segment =
     layer === 'ras'
       ? [...ports, ...uint16(8 + bytes.length), 0, 0, ...bytes]
-      : [...ports, ...Buffer.from('00000001000000015018ffff00000000', 'hex'), ...framed(bytes)];
+      : [...ports, ...Buffer.from('00000001000000015018ffff00000000', 'hex'), ...frameTpkt(bytes)];
   const length = uint16(20 + segment.length);
   const ip = [0x45, 0, ...length, 0, 0, 0, 0, 64, layer === 'ras' ? 17 : 6, 0, 0, ...hosts];
   return Buffer.from([...Buffer.alloc(8), 0, 0, ...length, 0, 0, ...length, ...ip, ...segment]);
 }
 
-export function decodeByTshark(messages: readonly Recorded[], fields: readonly string[]): Decoded[] {
+export function decodeWithTshark(messages: readonly RecordedH323Message[], fields: readonly string[]): DecodedH323Message[] {
   const stories = [...new Set(messages.map(({ story }) => story))];
   const folder = mkdtempSync(join(tmpdir(), 'quilt-tshark-'));
   try {

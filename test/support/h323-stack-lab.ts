@@ -4,58 +4,58 @@
 import { expect } from 'vitest';
 import { assert } from '../../node/base/assert.ts';
 import { createRng } from '../../node/base/rng.ts';
-import type { LocalMedia, LocalStream } from '../../node/h323/control/types.ts';
+import type { H323LocalMedia, LocalStream } from '../../node/h323/control/types.ts';
 import { createH323Stack } from '../../node/h323/stack.ts';
 import type {
-  Address,
-  CallEvent,
+  H323Address,
   H323Call,
+  H323CallEvent,
+  H323IncomingCall,
+  H323Procedures,
   H323Stack,
   H323StackInit,
-  IncomingCall,
-  Pipe,
-  Procedures,
-  Terminal,
-  TerminalInit,
+  H323Terminal,
+  H323TerminalInit,
+  TcpStream,
 } from '../../node/h323/types.ts';
 import { createUdpNetwork } from '../../node/media/udp-network.ts';
 import { H323UserInformation, type H323UuPdu } from '../../node/wire/h323/h225.ts';
 import { MultimediaSystemControlMessage } from '../../node/wire/h323/h245.ts';
 import { decodeQ931, encodeQ931, Q931_TYPE, type Q931Message } from '../../node/wire/h323/q931.ts';
 import { encodeTpkt, TpktFramer } from '../../node/wire/h323/tpkt.ts';
-import { chosen, decodePer, encodePer } from '../../node/wire/per/codec.ts';
+import { choiceName, decodePer, encodePer } from '../../node/wire/per/codec.ts';
 import { MemoryTcp } from './h323-tcp.ts';
-import { TurnedClock } from './turned-clock.ts';
+import { ManualClock } from './turned-clock.ts';
 
 export const CALLER = '192.0.2.1';
-export const CALLEE: Address = { host: '192.0.2.2', port: 1720 };
+export const CALLEE: H323Address = { host: '192.0.2.2', port: 1720 };
 /** An address that `admit` rejects. */
-export const UNINVITED: Address = { host: '198.51.100.1', port: 1720 };
+export const DISALLOWED_ADDRESS: H323Address = { host: '198.51.100.1', port: 1720 };
 
 /** Parses a list of the keywords fast, tunnel and early. */
-const proceduresOf = (words: string): Procedures => ({
+const proceduresOf = (words: string): H323Procedures => ({
   isFastConnect: words.includes('fast'),
   isTunnelling: words.includes('tunnel'),
   isEarlyH245: words.includes('early'),
 });
 
-export function mediaAt(host: string, hasPictures = true, audio = 'PCMA'): LocalMedia {
+export function mediaAt(host: string, hasVideo = true, audio = 'PCMA'): H323LocalMedia {
   const stream = (codec: string, port: number): LocalStream => ({
     codecs: [codec],
     bitsPerSecond: 64_000,
     rtp: { host, port },
     rtcp: { host, port: port + 1 },
   });
-  const pictures = (port: number) => (hasPictures ? stream('H264', port) : null);
-  return { audio: stream(audio, 5000), video: pictures(5002), content: pictures(5004), hasTelephoneEvents: true };
+  const videoStream = (port: number) => (hasVideo ? stream('H264', port) : null);
+  return { audio: stream(audio, 5000), video: videoStream(5002), content: videoStream(5004), hasTelephoneEvents: true };
 }
 
-export interface Watched<Call = H323Call> {
+export interface ObservedCall<Call = H323Call> {
   readonly call: Call;
-  readonly events: CallEvent[];
+  readonly events: H323CallEvent[];
 }
 
-function sure<Value>(result: { ok: true; value: Value } | { ok: false }): Value {
+function unwrap<Value>(result: { ok: true; value: Value } | { ok: false }): Value {
   assert(result.ok, 'sent messages are decodable');
   return result.value;
 }
@@ -66,46 +66,46 @@ function packetsOf(bytes: Uint8Array): Uint8Array[] {
   return packets;
 }
 
-export type Message = Q931Message & { pdu?: H323UuPdu };
+export type DecodedQ931Message = Q931Message & { pdu?: H323UuPdu };
 
-const messagesOf = (bytes: Uint8Array): Message[] =>
+const messagesOf = (bytes: Uint8Array): DecodedQ931Message[] =>
   packetsOf(bytes).map((packet) => {
-    const message = sure(decodeQ931(packet));
-    return { ...message, pdu: message.userUser && sure(decodePer(H323UserInformation, message.userUser)).h323UuPdu };
+    const message = unwrap(decodeQ931(packet));
+    return { ...message, pdu: message.userUser && unwrap(decodePer(H323UserInformation, message.userUser)).h323UuPdu };
   });
 
-const bytesOf = (messages: readonly Message[]): Uint8Array =>
+const bytesOf = (messages: readonly DecodedQ931Message[]): Uint8Array =>
   encodeTpkt(
     messages.map(({ pdu, ...rest }) => encodeQ931(pdu ? { ...rest, userUser: encodePer(H323UserInformation, { h323UuPdu: pdu }) } : rest)),
   );
 
 function pduName(bytes: Uint8Array): string {
-  const pdu = sure(decodePer(MultimediaSystemControlMessage, bytes));
-  const name: string = chosen(pdu[chosen(pdu)] as object);
+  const pdu = unwrap(decodePer(MultimediaSystemControlMessage, bytes));
+  const name: string = choiceName(pdu[choiceName(pdu)] as object);
   return name.replace('terminalCapabilitySet', 'TCS').replace('masterSlaveDetermination', 'MSD').replace('openLogicalChannel', 'OLC');
 }
 
-function messageName({ pdu }: Message): string {
+function messageName({ pdu }: DecodedQ931Message): string {
   const body = pdu?.h323MessageBody ?? {};
   const fields = body.setup ?? body.alerting ?? body.connect ?? body.facility;
   const parallel = body.setup?.parallelH245Control?.map((each) => `parallel-${pduName(each)}`);
   const parts = [fields?.fastStart && 'fastStart', fields?.h245Address && 'h245Address', parallel, pdu?.h245Control?.map(pduName)];
-  return `${chosen(body)}(${parts.flat().filter(Boolean).join(' ')})`.replace('()', '');
+  return `${choiceName(body)}(${parts.flat().filter(Boolean).join(' ')})`.replace('()', '');
 }
 
-export class StackLab {
-  readonly clock = new TurnedClock(1000);
+export class H323StackHarness {
+  readonly clock = new ManualClock(1000);
   readonly tcp = new MemoryTcp(this.clock);
   readonly network = createUdpNetwork({ nowMs: this.clock.nowMs, kind: 'dgram' });
   readonly counts: string[] = [];
-  readonly incoming: Watched<IncomingCall>[] = [];
+  readonly incoming: ObservedCall<H323IncomingCall>[] = [];
   readonly stacks: H323Stack[] = [];
-  hasPictures = true;
+  hasVideo = true;
   /** Overrides for subsequently created stacks. */
   init: Partial<H323StackInit> = {};
   readonly #rng = createRng(21);
 
-  terminal(host: string, words: string, init: Partial<TerminalInit> = {}): Promise<Terminal> {
+  terminal(host: string, words: string, init: Partial<H323TerminalInit> = {}): Promise<H323Terminal> {
     const stack = createH323Stack({
       clock: this.clock,
       wallMs: this.clock.nowMs,
@@ -114,7 +114,7 @@ export class StackLab {
       tcp: this.tcp.at(host),
       host,
       product: 'lab',
-      admit: (to) => assert(to !== UNINVITED.host, 'not invited'),
+      admit: (to) => assert(to !== DISALLOWED_ADDRESS.host, 'not invited'),
       onCount: (kind) => this.counts.push(kind),
       ...this.init,
     });
@@ -124,21 +124,21 @@ export class StackLab {
   }
 
   /** Creates a callee with the number 42. */
-  callee(words: string, act = (call: IncomingCall) => call.answer(), { host, port } = CALLEE): Promise<Terminal> {
-    const onCall = (call: IncomingCall): void => {
-      const events: CallEvent[] = [];
+  callee(words: string, act = (call: H323IncomingCall) => call.answer(), { host, port } = CALLEE): Promise<H323Terminal> {
+    const onCall = (call: H323IncomingCall): void => {
+      const events: H323CallEvent[] = [];
       this.incoming.push({ call, events });
       call.listen((event) => events.push(event));
-      call.accept(mediaAt(call.localHost, this.hasPictures));
+      call.accept(mediaAt(call.localHost, this.hasVideo));
       act(call);
     };
     return this.terminal(host, words, { listenPort: port, aliases: [{ kind: 'digits', text: '42' }], onCall });
   }
 
-  place(terminal: Terminal, address: Address | null = CALLEE): Watched {
-    const events: CallEvent[] = [];
-    const media = mediaAt(CALLER, this.hasPictures);
-    const onEvent = (event: CallEvent) => events.push(event);
+  place(terminal: H323Terminal, address: H323Address | null = CALLEE): ObservedCall {
+    const events: H323CallEvent[] = [];
+    const media = mediaAt(CALLER, this.hasVideo);
+    const onEvent = (event: H323CallEvent) => events.push(event);
     return {
       events,
       call: terminal.call({ to: [{ kind: 'digits', text: '42' }], address, media, bitsPerSecond: 128_000, onEvent }),
@@ -146,14 +146,14 @@ export class StackLab {
   }
 
   /** Places a call and returns once the immediate message exchange has finished. */
-  async call(words: string): Promise<Watched> {
+  async call(words: string): Promise<ObservedCall> {
     const watched = this.place(await this.terminal(CALLER, words));
-    await this.clock.turn(100);
+    await this.clock.advance(100);
     return watched;
   }
 
   /** Rewrites every call signaling message in transit. */
-  edit(change: (pdu: H323UuPdu, message: Message) => unknown): void {
+  edit(change: (pdu: H323UuPdu, message: DecodedQ931Message) => unknown): void {
     this.tcp.rewrite = (bytes, port) => {
       if (port !== CALLEE.port) return bytes;
       const messages = messagesOf(bytes);
@@ -163,7 +163,7 @@ export class StackLab {
   }
 
   /** Starts a callee that responds to each Setup with exactly these messages. */
-  async script(answer: Uint8Array | readonly (Partial<Message> & Pick<Message, 'type'>)[]): Promise<void> {
+  async script(answer: Uint8Array | readonly (Partial<DecodedQ931Message> & Pick<DecodedQ931Message, 'type'>)[]): Promise<void> {
     await this.tcp.at(CALLEE.host).listen(CALLEE.port, (pipe) => ({
       onOpen() {},
       onEnd: () => pipe.destroy(),
@@ -177,17 +177,19 @@ export class StackLab {
   }
 
   /** Sends an additional message from the callee of the first call. */
-  say(message: Partial<Message> & Pick<Message, 'type'>): void {
+  sendFromCallee(message: Partial<DecodedQ931Message> & Pick<DecodedQ931Message, 'type'>): void {
     const pipe = [...this.tcp.pipes].find((each) => each.localHost() === CALLEE.host);
     pipe?.write(bytesOf([{ callReference: this.sentByCaller()[0]?.callReference ?? 0, isFromCallee: true, ...message }]));
   }
 
   /** Connects to the callee and sends only these bytes. */
-  knock(bytes: Uint8Array): void {
-    const pipe: Pipe = this.tcp.at(CALLER).connect(CALLEE, { onOpen: () => pipe.write(bytes), onBytes() {}, onEnd: () => pipe.destroy() });
+  sendRaw(bytes: Uint8Array): void {
+    const pipe: TcpStream = this.tcp
+      .at(CALLER)
+      .connect(CALLEE, { onOpen: () => pipe.write(bytes), onBytes() {}, onEnd: () => pipe.destroy() });
   }
 
-  sentByCaller(): Message[] {
+  sentByCaller(): DecodedQ931Message[] {
     return this.tcp.writes.filter(({ host, port }) => host === CALLER && port === CALLEE.port).flatMap(({ bytes }) => messagesOf(bytes));
   }
 
@@ -202,7 +204,7 @@ export class StackLab {
   /** Hangs up the remaining calls and asserts that no call, connection or per-call port has leaked. */
   async close(): Promise<void> {
     for (const { call } of this.incoming) call.hangUp();
-    await this.clock.turn(2000);
+    await this.clock.advance(2000);
     const gauges = this.stacks.map((stack) => stack.gauges());
     const left = [...this.tcp.pipes, ...[...this.tcp.listeners.keys()].filter((key) => !key.endsWith(` ${CALLEE.port}`))];
     await Promise.all(this.stacks.map((stack) => stack.close()));

@@ -2,18 +2,18 @@
 // they are read, as they would be in a shared buffer.
 
 import type { Clock } from '../../node/base/clock.ts';
-import type { Address, Pipe, PipeReader, Tcp } from '../../node/h323/types.ts';
+import type { H323Address, Tcp, TcpStream, TcpStreamReader } from '../../node/h323/types.ts';
 
 export class MemoryTcp {
-  readonly listeners = new Map<string, (pipe: Pipe, from: Address) => PipeReader | null>();
-  readonly pipes = new Set<Pipe>();
-  readonly dialled: Address[] = [];
+  readonly listeners = new Map<string, (pipe: TcpStream, from: H323Address) => TcpStreamReader | null>();
+  readonly pipes = new Set<TcpStream>();
+  readonly dialed: H323Address[] = [];
   /** All writes. `port` is the port that was dialed. */
   readonly writes: { host: string; port: number; bytes: Uint8Array }[] = [];
   /** Hosts that never respond. */
   readonly silent = new Set<string>();
   /** Maximum size of a read. */
-  pieceBytes = Infinity;
+  chunkBytes = Infinity;
   queuedBytes = 0;
   /** Transforms each write before delivery. */
   rewrite = (bytes: Uint8Array, _port: number): Uint8Array => bytes;
@@ -35,11 +35,11 @@ export class MemoryTcp {
     };
   }
 
-  #connect(host: string, to: Address, reader: PipeReader): Pipe {
-    this.dialled.push(to);
-    let farReader: PipeReader | null = null;
-    const near: Pipe = this.#pipe(host, to.port, () => (this.pipes.has(far) ? farReader : null));
-    const far: Pipe = this.#pipe(to.host, to.port, () => (this.pipes.has(near) ? reader : null));
+  #connect(host: string, to: H323Address, reader: TcpStreamReader): TcpStream {
+    this.dialed.push(to);
+    let farReader: TcpStreamReader | null = null;
+    const near: TcpStream = this.#pipe(host, to.port, () => (this.pipes.has(far) ? farReader : null));
+    const far: TcpStream = this.#pipe(to.host, to.port, () => (this.pipes.has(near) ? reader : null));
     this.pipes.add(near);
     this.#later(() => {
       if (!this.pipes.has(near) || this.silent.has(to.host)) return;
@@ -53,16 +53,16 @@ export class MemoryTcp {
     return near;
   }
 
-  #pipe(host: string, port: number, peer: () => PipeReader | null): Pipe {
-    const pipe: Pipe = {
+  #pipe(host: string, port: number, peer: () => TcpStreamReader | null): TcpStream {
+    const pipe: TcpStream = {
       localHost: () => host,
       queuedBytes: () => this.queuedBytes,
       write: (written) => {
         const bytes = this.rewrite(written, port);
         this.writes.push({ host, port, bytes });
         this.#later(() => {
-          for (let at = 0; at < bytes.length; at += this.pieceBytes) {
-            const piece = Buffer.from(bytes.subarray(at, at + this.pieceBytes));
+          for (let at = 0; at < bytes.length; at += this.chunkBytes) {
+            const piece = Buffer.from(bytes.subarray(at, at + this.chunkBytes));
             peer()?.onBytes(piece);
             piece.fill(0xee);
           }

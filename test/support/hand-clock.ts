@@ -2,7 +2,7 @@
 
 import type { RuntimeClock } from '../../node/runtime/components.ts';
 
-export interface HandClock extends RuntimeClock {
+export interface ManualRuntimeClock extends RuntimeClock {
   /** Advances the clock by `ms` and fires the timers that become due. */
   advance(ms: number): Promise<void>;
   /** Advances the clock without firing timers, as in a busy or paused process. */
@@ -11,7 +11,7 @@ export interface HandClock extends RuntimeClock {
   stepWall(byMs: number): void;
 }
 
-export function createHandClock(): HandClock {
+export function createManualRuntimeClock(): ManualRuntimeClock {
   let nowMs = 1_000_000;
   let wallStepMs = 0;
   let timers: { atMs: number; callback: () => void }[] = [];

@@ -8,7 +8,7 @@ import { Worker } from 'node:worker_threads';
 const stillMsMax = 180_000;
 
 const turns = new Int32Array(new SharedArrayBuffer(4));
-const watchman = `
+const watchdogSource = `
 const { workerData } = require('node:worker_threads');
 const { turns, stillMsMax } = workerData;
 // Wakes when the counter changes. 'timed-out' means that the event loop is blocked.
@@ -28,5 +28,5 @@ if (shared.isGuarded !== true) {
     Atomics.notify(turns, 0);
   }, 1000);
   turn.unref();
-  new Worker(watchman, { eval: true, workerData: { turns, stillMsMax } }).unref();
+  new Worker(watchdogSource, { eval: true, workerData: { turns, stillMsMax } }).unref();
 }

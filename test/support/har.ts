@@ -1,43 +1,45 @@
 // Builds HAR files from short request descriptions, as a browser would export them. Each request starts `afterMs` after
 // the previous one ends.
 
-export interface Exchange {
+export interface HarExchange {
   readonly url: string;
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly post?: object | string;
   readonly kind?: string;
   readonly status?: number;
-  readonly answer?: string | object;
-  readonly answerHeaders?: readonly (readonly [string, string])[];
+  readonly response?: string | object;
+  readonly responseHeaders?: readonly (readonly [string, string])[];
   /** Content type of the response. */
   readonly type?: string;
   /** Delay after the end of the previous request. */
   readonly afterMs?: number;
-  readonly tookMs?: number;
+  readonly durationMs?: number;
   /** Whether the next request starts without waiting for this one to end. */
   readonly overlaps?: boolean;
   /** WebSocket messages that the client sent, one second apart. */
-  readonly said?: readonly string[];
+  readonly sentMessages?: readonly string[];
 }
 
 const listed = (fields: readonly (readonly [string, string])[]): object[] => fields.map(([name, value]) => ({ name, value }));
 
-export function harOf(exchanges: readonly Exchange[], creator = 'Firefox'): string {
+export function harOf(exchanges: readonly HarExchange[], creator = 'Firefox'): string {
   let nowMs = Date.UTC(2026, 0, 1);
   const entries = exchanges.map((exchange) => {
-    const { url, post, headers = {}, answerHeaders = [], answer = '', status = 200, afterMs = 10, tookMs = 20, kind } = exchange;
-    const type = exchange.type ?? (typeof answer === 'string' ? 'text/html' : 'application/json');
+    const { url, post, headers = {}, responseHeaders = [], response = '', status = 200, afterMs = 10, durationMs = 20, kind } = exchange;
+    const type = exchange.type ?? (typeof response === 'string' ? 'text/html' : 'application/json');
     const startedDateTime = new Date(nowMs + afterMs).toISOString();
-    nowMs += afterMs + (exchange.overlaps === true ? 0 : tookMs);
+    nowMs += afterMs + (exchange.overlaps === true ? 0 : durationMs);
     const isForm = typeof post === 'string';
     const mimeType = headers['content-type'] ?? (isForm ? 'application/x-www-form-urlencoded' : 'application/json');
     const sent = { ...(post === undefined ? {} : { 'content-type': mimeType }), ...headers };
     return {
       startedDateTime,
-      time: tookMs,
+      time: durationMs,
       ...(kind === undefined ? {} : { _resourceType: kind }),
-      ...(exchange.said && { _webSocketMessages: exchange.said.map((data, time) => ({ type: 'send', time, opcode: 1, data })) }),
+      ...(exchange.sentMessages && {
+        _webSocketMessages: exchange.sentMessages.map((data, time) => ({ type: 'send', time, opcode: 1, data })),
+      }),
       request: {
         method: exchange.method ?? (post === undefined ? 'GET' : 'POST'),
         url,
@@ -53,15 +55,15 @@ export function harOf(exchanges: readonly Exchange[], creator = 'Firefox'): stri
         status,
         statusText: '',
         httpVersion: 'HTTP/1.1',
-        headers: listed([...answerHeaders, ['content-type', type]]),
+        headers: listed([...responseHeaders, ['content-type', type]]),
         cookies: [],
-        content: { size: 0, mimeType: type, text: typeof answer === 'string' ? answer : JSON.stringify(answer) },
+        content: { size: 0, mimeType: type, text: typeof response === 'string' ? response : JSON.stringify(response) },
         redirectURL: '',
         headersSize: -1,
         bodySize: -1,
       },
       cache: {},
-      timings: { send: 0, wait: tookMs, receive: 0 },
+      timings: { send: 0, wait: durationMs, receive: 0 },
     };
   });
   return JSON.stringify({ log: { version: '1.2', creator: { name: creator, version: '1' }, pages: [], entries } }, null, 2);

@@ -1,11 +1,11 @@
 // Simulates a network link and an HLS stream for player tests, without sockets or real time. Transfer times follow from
 // the link rate, and playlists reflect the simulated time of the request.
 
-import type { Channel, Loaded, Wish } from '../../node/hls/channel.ts';
-import type { Place } from '../../node/http/types.ts';
-import type { TurnedClock } from './turned-clock.ts';
+import type { HlsLoader, LoadRequest, LoadResult } from '../../node/hls/channel.ts';
+import type { SplitUrl } from '../../node/http/types.ts';
+import type { ManualClock } from './turned-clock.ts';
 
-export interface StreamInit {
+export interface SimulatedStreamInit {
   readonly segmentS: number;
   /** Bit rate in bit/s by rendition name, in the order of the multivariant playlist. */
   readonly rates: Readonly<Record<string, number>>;
@@ -16,30 +16,30 @@ export interface StreamInit {
   readonly parts: number;
 }
 
-export interface Line {
+export interface SimulatedStreamLink {
   bps: number;
   firstByteMs: number;
   /** Overrides the response for a path with a status code or a body. */
-  answer: (path: string) => number | string | undefined;
+  respond: (path: string) => number | string | undefined;
 }
 
-export class ReckonedStream {
-  readonly asked: { readonly path: string; readonly atMs: number }[] = [];
-  readonly #init: StreamInit;
-  readonly #clock: TurnedClock;
-  readonly line: Line;
+export class SimulatedHlsStream {
+  readonly requests: { readonly path: string; readonly atMs: number }[] = [];
+  readonly #init: SimulatedStreamInit;
+  readonly #clock: ManualClock;
+  readonly link: SimulatedStreamLink;
 
-  constructor(init: StreamInit, clock: TurnedClock, line: Partial<Line> = {}) {
+  constructor(init: SimulatedStreamInit, clock: ManualClock, line: Partial<SimulatedStreamLink> = {}) {
     this.#init = init;
     this.#clock = clock;
-    this.line = { bps: 10e6, firstByteMs: 20, answer: () => undefined, ...line };
+    this.link = { bps: 10e6, firstByteMs: 20, respond: () => undefined, ...line };
   }
 
-  readonly openChannel = (): Channel => {
+  readonly openChannel = (): HlsLoader => {
     let cut: (() => void) | null = null;
     let startedMs = 0;
     const bytesBy = (nowMs: number, all: number): number => {
-      const { bps, firstByteMs } = this.line;
+      const { bps, firstByteMs } = this.link;
       return Math.max(0, Math.min(all, ((nowMs - startedMs - firstByteMs) * bps) / 8000));
     };
     let all = 0;
@@ -47,35 +47,40 @@ export class ReckonedStream {
       get: (wish) =>
         new Promise((resolve) => {
           startedMs = this.#clock.nowMs();
-          this.asked.push({ path: wish.place.path, atMs: startedMs });
-          const { text, status, bytes, heldMs } = this.#answer(wish);
+          this.requests.push({ path: wish.url.path, atMs: startedMs });
+          const { text, status, bytes, heldMs } = this.#respond(wish);
           all = bytes;
-          const totalMs = this.line.firstByteMs + heldMs + (8000 * bytes) / this.line.bps;
-          const end = (ended: Loaded['ended']): void => {
+          const totalMs = this.link.firstByteMs + heldMs + (8000 * bytes) / this.link.bps;
+          const end = (ended: LoadResult['ended']): void => {
             cut = null;
             this.#clock.cancel(entry);
             const endMs = this.#clock.nowMs();
-            const came = ended === 'cut' ? bytesBy(endMs, bytes) : bytes;
-            const times = { firstByteMs: this.line.firstByteMs + heldMs, totalMs: endMs - startedMs, endMs };
+            const received = ended === 'cut' ? bytesBy(endMs, bytes) : bytes;
+            const times = { firstByteMs: this.link.firstByteMs + heldMs, totalMs: endMs - startedMs, endMs };
             const content = (): Uint8Array => new Uint8Array();
-            resolve({ ended, status, bytes: came, ...times, place: wish.place, ageS: 0, text, content });
+            resolve({ ended, status, bytes: received, ...times, url: wish.url, ageS: 0, text, content });
           };
           cut = () => end('cut');
           const entry = this.#clock.at(startedMs + totalMs, () => end(status < 300 ? 'ok' : 'failed'));
         }),
-      progress: () => ({ bytes: bytesBy(this.#clock.nowMs(), all), firstByteMs: this.line.firstByteMs }),
-      giveUp: () => cut?.(),
+      progress: () => ({ bytes: bytesBy(this.#clock.nowMs(), all), firstByteMs: this.link.firstByteMs }),
+      abort: () => cut?.(),
     };
   };
 
-  #answer({ place }: Wish): { readonly text: () => string; readonly status: number; readonly bytes: number; readonly heldMs: number } {
-    const told = this.line.answer(place.path);
-    if (typeof told === 'number') return { text: () => '', status: told, bytes: 0, heldMs: 0 };
-    const [path = '', query = ''] = place.path.split('?');
-    if (path.endsWith('.m3u8') || told !== undefined) {
+  #respond({ url }: LoadRequest): {
+    readonly text: () => string;
+    readonly status: number;
+    readonly bytes: number;
+    readonly heldMs: number;
+  } {
+    const override = this.link.respond(url.path);
+    if (typeof override === 'number') return { text: () => '', status: override, bytes: 0, heldMs: 0 };
+    const [path = '', query = ''] = url.path.split('?');
+    if (path.endsWith('.m3u8') || override !== undefined) {
       const heldMs = this.#heldMs(new URLSearchParams(query));
       const atMs = this.#clock.nowMs() + heldMs;
-      const text = told ?? (path === '/main.m3u8' ? this.#main() : this.#media(path.slice(1, -5), atMs));
+      const text = override ?? (path === '/main.m3u8' ? this.#main() : this.#media(path.slice(1, -5), atMs));
       return { text: () => text, status: 200, bytes: text.length, heldMs };
     }
     const [, name = '', , part] = /^\/([^/]+)\/(\d+)(?:\.(\d+))?\.ts$/.exec(path) ?? [];
@@ -121,4 +126,4 @@ export class ReckonedStream {
   }
 }
 
-export const reckonedPlace = (path: string): Place => ({ origin: 'http://stream.test', path });
+export const simulatedStreamUrl = (path: string): SplitUrl => ({ origin: 'http://stream.test', path });

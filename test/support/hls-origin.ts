@@ -8,13 +8,13 @@ import { createRng } from '../../node/base/rng.ts';
 import type { EndpointContext } from '../../node/endpoints/endpoint.ts';
 import { createHlsSeries } from '../../node/hls/metrics.ts';
 import { streamFields } from '../../node/hls/options.ts';
-import { Audience, Watching } from '../../node/hls/watching.ts';
-import type { Wire } from '../../node/http/exchange.ts';
-import { loadLink } from '../../node/http/link.ts';
+import { HlsViewerGroup, PlaybackSession } from '../../node/hls/watching.ts';
+import type { RequestDispatcher } from '../../node/http/exchange.ts';
+import { loadConnectionSettings } from '../../node/http/link.ts';
 import type { HttpRequest } from '../../node/http/types.ts';
-import { TurnedClock } from './turned-clock.ts';
+import { ManualClock } from './turned-clock.ts';
 
-interface Answer {
+interface OriginResponse {
   readonly status?: number;
   readonly body?: string | Buffer;
   readonly headers?: IncomingHttpHeaders;
@@ -22,14 +22,14 @@ interface Answer {
 }
 
 /** Returns a body, a status code or a full response. Undefined serves placeholder media. */
-export type Origin = (path: string, atS: number) => Answer | string | number | undefined;
+export type MockHlsOrigin = (path: string, atS: number) => OriginResponse | string | number | undefined;
 
 const MEDIA = Buffer.alloc(100_000, 0x47);
-const optionsShape = z.strictObject(streamFields);
-export type Options = Partial<z.input<typeof optionsShape>>;
+const optionsSchema = z.strictObject(streamFields);
+export type MockViewerOptions = Partial<z.input<typeof optionsSchema>>;
 
-export async function watch(origin: Origin, seconds: number, written: Options = {}) {
-  const clock = new TurnedClock(0);
+export async function watch(origin: MockHlsOrigin, seconds: number, written: MockViewerOptions = {}) {
+  const clock = new ManualClock(0);
   const asked: (HttpRequest & { readonly atS: number })[] = [];
   const failures: string[] = [];
   /** Recorded values by metric. For a rate, the values are the matching counts. */
@@ -41,15 +41,16 @@ export async function watch(origin: Origin, seconds: number, written: Options = 
     return { record: note, add: note, set: note };
   };
   const recorder = { trend: series, counter: series, rate: series, gauge: series };
-  const options = optionsShape.parse({ url: 'http://origin.test/m.m3u8', ...written });
-  const link = loadLink(options, () => Buffer.alloc(0));
-  const audience = new Audience({ options, series: createHlsSeries(recorder), recorder, clock, admitTarget: () => {}, link });
-  const dispatch: Wire['dispatch'] = (request, exchange) => {
+  const options = optionsSchema.parse({ url: 'http://origin.test/m.m3u8', ...written });
+  const link = loadConnectionSettings(options, () => Buffer.alloc(0));
+  const audience = new HlsViewerGroup({ options, series: createHlsSeries(recorder), recorder, clock, admitTarget: () => {}, link });
+  const dispatch: RequestDispatcher['dispatch'] = (request, exchange) => {
     const atS = clock.nowMs() / 1000;
     asked.push({ ...request, atS });
-    const told = origin(request.path, atS) ?? {};
-    const answer: Answer = typeof told === 'string' ? { body: told } : typeof told === 'number' ? { status: told, body: '' } : told;
-    const { status = 200, body = MEDIA, headers = {}, afterMs = 10 } = answer;
+    const result = origin(request.path, atS) ?? {};
+    const response: OriginResponse =
+      typeof result === 'string' ? { body: result } : typeof result === 'number' ? { status: result, body: '' } : result;
+    const { status = 200, body = MEDIA, headers = {}, afterMs = 10 } = response;
     exchange.sent({ abort: () => {} });
     clock.at(clock.nowMs() + afterMs, () => {
       exchange.begin(status, () => headers);
@@ -62,12 +63,12 @@ export async function watch(origin: Origin, seconds: number, written: Options = 
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   const fail = (cause: string, example: string): void => void failures.push(`${cause}: ${example}`);
   const context = { values: {}, rng: createRng(1), fail, broken: fail, leaving: null as string | null };
-  const watching = new Watching(audience, { context: context as unknown as EndpointContext, captured: {}, cookies: null });
+  const watching = new PlaybackSession(audience, { context: context as unknown as EndpointContext, captured: {}, cookies: null });
   const running = watching.run(0, () => {});
   for (let second = 0; second < seconds; second++) {
-    await clock.turn(1000);
+    await clock.advance(1000);
     vi.advanceTimersToNextTimer();
-    audience.count();
+    audience.recordMetrics();
   }
   context.leaving = 'leave';
   watching.leave();

@@ -3,5 +3,5 @@
 import { seriesLabel } from '../../node/report/series.ts';
 import type { Series } from '../../node/report/stats-types.ts';
 
-export const figuresOf = (series: readonly Series[]): Record<string, number> =>
+export const metricValuesOf = (series: readonly Series[]): Record<string, number> =>
   Object.fromEntries(series.map(({ metric, tags, data }) => [seriesLabel(metric, tags), 'sum' in data ? data.sum : Number.NaN]));

@@ -2,10 +2,10 @@
 // the HTTP client. The test supplies the captured values.
 
 import { ok } from '../../node/base/errors.ts';
-import { compileJourneys } from '../../node/endpoints/http/compile.ts';
+import { compileJourney } from '../../node/endpoints/http/compile.ts';
 import type { HttpOptions } from '../../node/endpoints/http/options.ts';
 import { callsIn } from '../../node/endpoints/http/program.ts';
-import { renderCall } from '../../node/http/render.ts';
+import { renderRequest } from '../../node/http/render.ts';
 import type { HttpRequest } from '../../node/http/types.ts';
 import type { ValidScenario } from '../../node/plan/scenario-types.ts';
 import { valuesFor } from '../../node/plan/substitute.ts';
@@ -18,12 +18,12 @@ import { renderProblems } from '../../scenarios/problems.ts';
 
 const endpointTypes = [...(await loadEndpointTypes()).values()];
 
-export interface Imported extends ImportedScenario {
+export interface ParsedImport extends ImportedScenario {
   readonly scenario: ValidScenario;
   readonly options: HttpOptions;
 }
 
-export function imported(text: string, { name = 'source.txt', ...rest }: Partial<ImportSource> & ImportOptions = {}): Imported {
+export function imported(text: string, { name = 'source.txt', ...rest }: Partial<ImportSource> & ImportOptions = {}): ParsedImport {
   const made = importScenario({ name, text, ...rest }, rest);
   if (!made.ok) throw new Error(renderProblems(made.problems));
   // Every file and command exists. Files other than CSV contain the source text.
@@ -37,19 +37,22 @@ export function imported(text: string, { name = 'source.txt', ...rest }: Partial
   return { ...made.value, scenario: parsed.value, options: parsed.value.groups[0]?.behavior as HttpOptions };
 }
 
-export interface Sent extends Omit<HttpRequest, 'headers' | 'body'> {
+export interface RenderedImportRequest extends Omit<HttpRequest, 'headers' | 'body'> {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string | undefined;
 }
 
 /** Renders the requests. `captured` holds the values that responses would have provided. */
-export function requestsOf({ options, scenario }: Imported, captured: Readonly<Record<string, string>> = {}): readonly Sent[] {
-  const journeys = compileJourneys(options, createStatistics(), () => Buffer.from('a file'));
+export function requestsOf(
+  { options, scenario }: ParsedImport,
+  captured: Readonly<Record<string, string>> = {},
+): readonly RenderedImportRequest[] {
+  const journeys = compileJourney(options, createStatistics(), () => Buffer.from('a file'));
   const life = { groupIndex: 0, endpointIndex: 0, lifeIndex: 0, meetingIndex: -1, dataRow: -1 };
   const values = valuesFor(life as never, scenario, null);
   const named = Object.fromEntries(Object.entries(captured).map(([name, value]) => [`captured.${name}`, value]));
   return callsIn(journeys.program).map((call) => {
-    const request = renderCall(call, values, named);
+    const request = renderRequest(call, values, named);
     if (typeof request === 'string') throw new Error(request);
     const headers: Record<string, string> = {};
     for (let at = 0; at < request.headers.length; at += 2) headers[request.headers[at] as string] = request.headers[at + 1] as string;

@@ -5,7 +5,7 @@ import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { type OpenSsl, openSsl } from '../../node/media/openssl.ts';
 import { createUdpNetwork } from '../../node/media/udp-network.ts';
 import { createLinks } from '../../node/webrtc/link/links.ts';
-import type { Channel, Link, LinkFailure, LinkInit, LinkParameters, Links } from '../../node/webrtc/link/types.ts';
+import type { DataChannel, LinkFailure, LinkInit, LinkParameters, WebrtcLink, WebrtcLinks } from '../../node/webrtc/link/types.ts';
 import { createAdmission } from '../../node/worker/targets.ts';
 import { createTimers } from '../../node/worker/timers.ts';
 import { needFor } from './parts.ts';
@@ -14,14 +14,14 @@ import { until } from './until.ts';
 const found = openSsl();
 export const openSslNeed = needFor(typeof found === 'string' ? found : '');
 
-export class End {
-  link!: Link;
+export class LinkEnd {
+  link!: WebrtcLink;
   readonly candidates: (string | null)[] = [];
   readonly reached: string[] = [];
   readonly rtp: Buffer[] = [];
   readonly rtcp: Buffer[] = [];
   readonly rejected: string[] = [];
-  readonly channels: Channel[] = [];
+  readonly channels: DataChannel[] = [];
   isSecured = false;
   failure: LinkFailure | null = null;
   readonly #out: Uint8Array;
@@ -41,7 +41,7 @@ export class End {
   }
 }
 
-export class LinkLab {
+export class LinkHarness {
   /** Offset added to the clock, so that tests can reach timers that are minutes away. */
   #aheadMs = 0;
   readonly clock = createTimers({
@@ -52,7 +52,7 @@ export class LinkLab {
     },
   });
   readonly network;
-  readonly links: Links;
+  readonly links: WebrtcLinks;
 
   constructor({ library, kind }: { library?: OpenSsl | string; kind?: 'dgram' } = {}) {
     this.network = createUdpNetwork({ nowMs: this.clock.nowMs, kind });
@@ -67,9 +67,9 @@ export class LinkLab {
   }
 
   /** Opens a link and resolves when candidate gathering has completed or failed. */
-  async open(init: Partial<LinkInit> = {}): Promise<End> {
-    const end = new End(this.links.out);
-    const gathered = Promise.withResolvers<End>();
+  async open(init: Partial<LinkInit> = {}): Promise<LinkEnd> {
+    const end = new LinkEnd(this.links.out);
+    const gathered = Promise.withResolvers<LinkEnd>();
     end.link = await this.links.open({
       offered: null,
       toward: '127.0.0.1',
@@ -109,7 +109,7 @@ export class LinkLab {
   }
 }
 
-export interface Signalling {
+export interface LinkSignalingOptions {
   readonly offerer?: Partial<LinkInit>;
   readonly answerer?: Partial<LinkInit>;
   /** Overrides applied to the offer and the answer in transit. */
@@ -119,18 +119,18 @@ export interface Signalling {
   readonly candidates?: (line: string) => string[];
 }
 
-export async function signal(here: LinkLab, there: LinkLab, how: Signalling = {}): Promise<[End, End]> {
-  const offerer = await here.open(how.offerer);
-  const answerer = await there.open({ offered: { ...offerer.link.local, ...how.offer }, ...how.answerer });
-  if (how.candidates === undefined) for (const line of offerer.candidates) answerer.link.addCandidate(line);
-  offerer.link.setRemote({ ...answerer.link.local, ...how.answer });
-  for (const line of answerer.candidates.flatMap((each) => (each === null ? [null] : (how.candidates?.(each) ?? [each]))))
+export async function signal(here: LinkHarness, there: LinkHarness, options: LinkSignalingOptions = {}): Promise<[LinkEnd, LinkEnd]> {
+  const offerer = await here.open(options.offerer);
+  const answerer = await there.open({ offered: { ...offerer.link.local, ...options.offer }, ...options.answerer });
+  if (options.candidates === undefined) for (const line of offerer.candidates) answerer.link.addCandidate(line);
+  offerer.link.setRemote({ ...answerer.link.local, ...options.answer });
+  for (const line of answerer.candidates.flatMap((each) => (each === null ? [null] : (options.candidates?.(each) ?? [each]))))
     offerer.link.addCandidate(line);
   return [offerer, answerer];
 }
 
-export async function connect(here: LinkLab, there: LinkLab, how: Signalling = {}): Promise<[End, End]> {
-  const ends = await signal(here, there, how);
+export async function connect(here: LinkHarness, there: LinkHarness, options: LinkSignalingOptions = {}): Promise<[LinkEnd, LinkEnd]> {
+  const ends = await signal(here, there, options);
   await until('both are secured', () => {
     for (const { failure } of ends) if (failure !== null) throw new Error(`${failure.cause}: ${failure.detail}`);
     return ends.every(({ isSecured }) => isSecured);
@@ -149,7 +149,7 @@ export function rtpOf(ssrc: number, sequence: number, bytes = 100): Buffer {
 let ssrcs = 0;
 
 /** Sends RTP and RTCP with a new SSRC in both directions and waits until they arrive unchanged. */
-export async function exchange([one, other]: readonly [End, End]): Promise<void> {
+export async function exchange([one, other]: readonly [LinkEnd, LinkEnd]): Promise<void> {
   for (const [from, to] of [
     [one, other],
     [other, one],

@@ -20,21 +20,21 @@ import {
 } from '@livekit/protocol';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { wallNowMs } from '../../node/adapters/clock.ts';
-import type { Channel, Link, LinkInit } from '../../node/webrtc/link/types.ts';
+import type { DataChannel, LinkInit, WebrtcLink } from '../../node/webrtc/link/types.ts';
 import { answerSections, offerSections, RIDS } from '../../node/webrtc/negotiation.ts';
-import { PROFILES } from '../../node/webrtc/profiles.ts';
+import { PUBLISH_PROFILES } from '../../node/webrtc/profiles.ts';
 import { rtpPayloadStart } from '../../node/wire/rtp.ts';
 import { extensionText, NO_EXTENSIONS } from '../../node/wire/rtp-extensions.ts';
 import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../../node/wire/sdp-webrtc.ts';
 import { createAdmission } from '../../node/worker/targets.ts';
-import { LinkLab } from './link-lab.ts';
+import { LinkHarness } from './link-lab.ts';
 
 export const API = { apiKey: 'key', apiSecret: 'a secret of thirty-two characters' };
 
-type Said = NonNullable<NonNullable<ConstructorParameters<typeof SignalResponse>[0]>['message']>;
+type SignalMessage = NonNullable<NonNullable<ConstructorParameters<typeof SignalResponse>[0]>['message']>;
 
 interface Track {
-  readonly owner: Guest;
+  readonly owner: MockParticipant;
   readonly info: TrackInfo;
   readonly cid: string;
   section?: RtcSection | undefined;
@@ -42,7 +42,7 @@ interface Track {
   readonly layers: Map<number, number>;
 }
 
-const PARTY = { name: 'room', sends: PROFILES.viewer, ssrc: 1, hasChannels: true };
+const PARTY = { name: 'room', sends: PUBLISH_PROFILES.viewer, ssrc: 1, hasChannels: true };
 const isForwarded = ({ name }: { name: string }): boolean => /^(opus|vp8)$/i.test(name);
 const [AUDIO, VIDEO, DATA] = offerSections(PARTY, { audio: 1, video: 1 }) as [RtcSection, RtcSection, RtcSection];
 const ignore = (): void => {};
@@ -56,9 +56,9 @@ function identityOf({ url = '', headers }: IncomingMessage): string | null {
 }
 
 export class LivekitRoom {
-  readonly lab = new LinkLab();
+  readonly lab = new LinkHarness();
   /** Participants by identity, including those that have left. */
-  readonly guests = new Map<string, Guest>();
+  readonly participants = new Map<string, MockParticipant>();
   readonly hosts: readonly string[];
   url = '';
   readonly #server = createServer((_, response) => response.writeHead(404).end());
@@ -71,12 +71,15 @@ export class LivekitRoom {
       const identity = identityOf(request);
       if (!request.url?.startsWith('/rtc?')) socket.end('HTTP/1.1 404 Not Found\r\ncontent-length: 0\r\n\r\n');
       else if (identity === null) socket.end('HTTP/1.1 401 Unauthorized\r\ncontent-length: 0\r\n\r\n');
-      else this.#sockets.handleUpgrade(request, socket, head, (opened) => this.guests.set(identity, new Guest(this, opened, identity)));
+      else
+        this.#sockets.handleUpgrade(request, socket, head, (opened) =>
+          this.participants.set(identity, new MockParticipant(this, opened, identity)),
+        );
     });
   }
 
-  get active(): Guest[] {
-    return [...this.guests.values()].filter(({ info }) => info.state === ParticipantInfo_State.ACTIVE);
+  get active(): MockParticipant[] {
+    return [...this.participants.values()].filter(({ info }) => info.state === ParticipantInfo_State.ACTIVE);
   }
 
   async listen(): Promise<void> {
@@ -91,18 +94,18 @@ export class LivekitRoom {
   }
 }
 
-class Guest {
+class MockParticipant {
   readonly info: ParticipantInfo;
   /** All requests received from this participant. */
   readonly requests: SignalRequest['message'][] = [];
   readonly #room: LivekitRoom;
   readonly #socket: WebSocket;
-  readonly #links = new Map<SignalTarget, Link>();
+  readonly #links = new Map<SignalTarget, WebrtcLink>();
   readonly #early: string[] = [];
   readonly #tracks: Track[] = [];
   /** Subscribed tracks. The 1-based index of a track is its mid and its SSRC. */
-  readonly #taken: { readonly track: Track; quality: number }[] = [];
-  readonly #channels: Channel[] = [];
+  readonly #subscriptions: { readonly track: Track; quality: number }[] = [];
+  readonly #channels: DataChannel[] = [];
   #offers = 0;
   /** Number of subscribed tracks in the last offer and in the last answer. */
   #offered = 0;
@@ -112,9 +115,9 @@ class Guest {
     this.#room = room;
     this.#socket = socket;
     const permission = { canPublish: true, canSubscribe: true, canPublishData: true };
-    this.info = new ParticipantInfo({ sid: `PA_${room.guests.size}`, identity, state: ParticipantInfo_State.JOINED, permission });
+    this.info = new ParticipantInfo({ sid: `PA_${room.participants.size}`, identity, state: ParticipantInfo_State.JOINED, permission });
     const otherParticipants = room.active.map(({ info }) => info);
-    this.say({
+    this.send({
       case: 'join',
       value: {
         room: { sid: 'RM_1', name: 'room' },
@@ -127,7 +130,7 @@ class Guest {
     });
     let turn = this.#open(SignalTarget.SUBSCRIBER, null, ['_reliable', '_lossy']).then(() => this.#offer());
     socket.on('message', (data: Buffer) => {
-      turn = turn.then(() => this.#hear(SignalRequest.fromBinary(data).message));
+      turn = turn.then(() => this.#handleRequest(SignalRequest.fromBinary(data).message));
     });
     socket.on('close', () => {
       for (const link of this.#links.values()) link.close();
@@ -135,7 +138,7 @@ class Guest {
     });
   }
 
-  say(message: Said): void {
+  send(message: SignalMessage): void {
     this.#socket.send(new SignalResponse({ message }).toBinary());
   }
 
@@ -143,15 +146,15 @@ class Guest {
     this.info.state = state;
     this.info.version++;
     if (state === ParticipantInfo_State.JOINED) return;
-    for (const guest of this.#room.guests.values()) guest.say({ case: 'update', value: { participants: [this.info] } });
+    for (const guest of this.#room.participants.values()) guest.send({ case: 'update', value: { participants: [this.info] } });
   }
 
-  async #hear(request: SignalRequest['message']): Promise<void> {
+  async #handleRequest(request: SignalRequest['message']): Promise<void> {
     this.requests.push(request);
     const { case: kind, value } = request;
-    if (kind === 'pingReq') this.say({ case: 'pongResp', value: { lastPingTimestamp: value.timestamp } });
+    if (kind === 'pingReq') this.send({ case: 'pongResp', value: { lastPingTimestamp: value.timestamp } });
     else if (kind === 'leave') this.#socket.close();
-    else if (kind === 'offer') this.say({ case: 'answer', value: { type: 'answer', id: value.id, sdp: await this.#answer(value.sdp) } });
+    else if (kind === 'offer') this.send({ case: 'answer', value: { type: 'answer', id: value.id, sdp: await this.#answer(value.sdp) } });
     else if (kind === 'answer') {
       this.#apply(SignalTarget.SUBSCRIBER, readRtcDescription(value.sdp) as RtcDescription);
       this.#answered = this.#offered;
@@ -163,19 +166,19 @@ class Guest {
       const { cid, type, name, source, width, height, layers } = value;
       const info = new TrackInfo({ sid: `TR_${this.info.sid}_${type}`, type, name, source, width, height, layers });
       this.#tracks.push({ owner: this, info, cid, layers: new Map() });
-      this.say({ case: 'trackPublished', value: { cid, track: info } });
+      this.send({ case: 'trackPublished', value: { cid, track: info } });
     } else if (kind === 'subscription') {
       const tracks = this.#room.active.flatMap((guest) => guest.#tracks).filter(({ info }) => value.trackSids.includes(info.sid));
-      this.#taken.push(...tracks.map((track) => ({ track, quality: VideoQuality.HIGH })));
+      this.#subscriptions.push(...tracks.map((track) => ({ track, quality: VideoQuality.HIGH })));
     } else if (kind === 'trackSetting') {
-      for (const taken of this.#taken) if (value.trackSids.includes(taken.track.info.sid)) taken.quality = value.quality;
+      for (const taken of this.#subscriptions) if (value.trackSids.includes(taken.track.info.sid)) taken.quality = value.quality;
     }
-    if (this.#answered === this.#offered && this.#offered < this.#taken.length) this.#offer();
+    if (this.#answered === this.#offered && this.#offered < this.#subscriptions.length) this.#offer();
   }
 
   #offer(): void {
-    this.#offered = this.#taken.length;
-    const sections = this.#taken.map(({ track: { info, owner } }, index): RtcSection => {
+    this.#offered = this.#subscriptions.length;
+    const sections = this.#subscriptions.map(({ track: { info, owner } }, index): RtcSection => {
       const line = info.type === TrackType.AUDIO ? AUDIO : VIDEO;
       return {
         ...line,
@@ -191,7 +194,7 @@ class Guest {
     const sdp = this.#describe(SignalTarget.SUBSCRIBER, [{ ...DATA, mid: '0' }, ...sections])
       .replace(/(msid:\w+\|(\w+)) \S+/g, '$1 $2')
       .replace(/setup:\w+/g, 'setup:actpass');
-    this.say({ case: 'offer', value: { type: 'offer', sdp, id: ++this.#offers } });
+    this.send({ case: 'offer', value: { type: 'offer', sdp, id: ++this.#offers } });
   }
 
   async #answer(sdp: string): Promise<string> {
@@ -212,7 +215,7 @@ class Guest {
   }
 
   #describe(target: SignalTarget, sections: readonly RtcSection[]): string {
-    const transport = (this.#links.get(target) as Link).local;
+    const transport = (this.#links.get(target) as WebrtcLink).local;
     return writeRtcDescription(
       { transport, sections, candidates: [], hasAllCandidates: false, hasReducedRtcp: true },
       1,
@@ -221,7 +224,7 @@ class Guest {
   }
 
   #apply(target: SignalTarget, { transport, candidates }: RtcDescription): void {
-    const link = this.#links.get(target) as Link;
+    const link = this.#links.get(target) as WebrtcLink;
     link.setRemote(transport);
     for (const line of candidates) link.addCandidate(line);
   }
@@ -240,11 +243,11 @@ class Guest {
       listener: {
         candidate: (candidate) => {
           if (candidate !== null)
-            this.say({ case: 'trickle', value: { target, candidateInit: JSON.stringify({ candidate, sdpMid: '0', sdpMLineIndex: 0 }) } });
+            this.send({ case: 'trickle', value: { target, candidateInit: JSON.stringify({ candidate, sdpMid: '0', sdpMLineIndex: 0 }) } });
         },
         rtp: (bytes, start, end) => this.#forward(Buffer.from(bytes.subarray(start, end))),
         rtcp: (bytes, start, end) => {
-          if (Buffer.from(bytes.subarray(start, end)).includes('81ce0002', 0, 'hex')) this.#askForKeyFrames();
+          if (Buffer.from(bytes.subarray(start, end)).includes('81ce0002', 0, 'hex')) this.#requestKeyFrames();
         },
         channel: (channel) => {
           if (target === SignalTarget.PUBLISHER) channel.onMessage = (message) => this.#relay(message as Uint8Array);
@@ -265,8 +268,8 @@ class Guest {
     for (const guest of this.#room.active) if (guest !== this) guest.#channels[0]?.send(packet.toBinary());
   }
 
-  #askForKeyFrames(): void {
-    for (const { track } of this.#taken) {
+  #requestKeyFrames(): void {
+    for (const { track } of this.#subscriptions) {
       for (const ssrc of track.layers.keys()) {
         this.#room.lab.links.out.set(Buffer.from(`81ce000200000001${ssrc.toString(16).padStart(8, '0')}`, 'hex'));
         track.owner.#links.get(SignalTarget.PUBLISHER)?.sendRtcp(12);
@@ -290,7 +293,7 @@ class Guest {
     bare[1] = (packet.readUInt8(1) & 128) | ((info.type === TrackType.AUDIO ? AUDIO : VIDEO).codecs[0]?.payloadType ?? 0);
     const isOfLayer = (quality: number): boolean => section.simulcast === null || layers.get(ssrc) === quality;
     for (const guest of this.#room.active) {
-      const index = guest.#taken.findIndex((taken) => taken.track === track && isOfLayer(taken.quality));
+      const index = guest.#subscriptions.findIndex((taken) => taken.track === track && isOfLayer(taken.quality));
       if (index < 0 || index >= guest.#answered) continue;
       bare.writeUInt32BE(index + 1, 8);
       this.#room.lab.links.out.set(bare);

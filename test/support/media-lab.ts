@@ -8,7 +8,7 @@ import type { PacketNetwork } from '../../node/media/packet-batch.ts';
 import type { PacketScript } from '../../node/media/packet-script.ts';
 import { linuxCalls } from '../../node/media/udp-linux-calls.ts';
 import { createUdpNetwork } from '../../node/media/udp-network.ts';
-import { keepSeries } from './media-series.ts';
+import { createRecordingSeries } from './media-series.ts';
 
 export const networkKinds = linuxCalls() === null ? (['dgram'] as const) : (['mmsg', 'dgram'] as const);
 
@@ -22,23 +22,23 @@ export const tone: PacketScript = {
   cycleTicks: 160,
 };
 
-export interface MediaLab {
+export interface MediaHarness {
   readonly network: PacketNetwork;
   readonly engine: MediaEngine;
-  readonly series: ReturnType<typeof keepSeries>;
+  readonly series: ReturnType<typeof createRecordingSeries>;
   readonly taints: string[];
   /** Opens a bidirectional stream of the tone. `init` overrides the defaults. */
   readonly stream: (port: MediaPort, to: { host: string; port: number }, init?: Partial<MediaStreamInit>) => MediaStream;
   readonly close: () => void;
 }
 
-export interface MediaLabInit {
+export interface MediaHarnessInit {
   readonly kind: 'mmsg' | 'dgram';
   readonly intervalMs?: number;
   readonly rtcpIntervalMs?: number;
 }
 
-export function createMediaLab({ kind, intervalMs = 200, rtcpIntervalMs = 100 }: MediaLabInit): MediaLab {
+export function createMediaHarness({ kind, intervalMs = 200, rtcpIntervalMs = 100 }: MediaHarnessInit): MediaHarness {
   const rng = createRng(1);
   const network = createUdpNetwork({ nowMs: monotonicNowMs, kind });
   const taints: string[] = [];
@@ -50,7 +50,7 @@ export function createMediaLab({ kind, intervalMs = 200, rtcpIntervalMs = 100 }:
     rtcpIntervalMs,
     health: { taint: (reason) => void taints.push(reason), socketDrops: (count) => void taints.push(`drops ${count}`) },
   });
-  const series = keepSeries();
+  const series = createRecordingSeries();
   return {
     network,
     engine,

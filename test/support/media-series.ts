@@ -2,7 +2,7 @@
 
 import type { MediaSeries } from '../../node/media/engine-types.ts';
 
-export interface KeptSeries extends MediaSeries {
+export interface RecordingSeries extends MediaSeries {
   /** The values of each trend, in the order they were recorded. */
   readonly values: Record<TrendName, number[]>;
   readonly sums: Record<CounterName, number>;
@@ -25,7 +25,7 @@ const counters = ['packetsSent', 'packetsReceived', 'bytesSent', 'bytesReceived'
 type TrendName = (typeof trends)[number];
 type CounterName = (typeof counters)[number];
 
-export function keepSeries(): KeptSeries {
+export function createRecordingSeries(): RecordingSeries {
   const values = Object.fromEntries(trends.map((name) => [name, [] as number[]])) as Record<TrendName, number[]>;
   const sums = Object.fromEntries(counters.map((name) => [name, 0])) as Record<CounterName, number>;
   const trend = (name: TrendName) => ({ record: (value: number): void => void values[name].push(value) });

@@ -4,7 +4,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { afterEach } from 'vitest';
 import { createMesh, type Mesh, type MeshInit } from '../../node/adapters/mesh.ts';
 
-export interface Recorded {
+export interface RecordingMesh {
   readonly mesh: Mesh;
   readonly gossip: { from: string; topic: string; text: string }[];
   readonly messages: { from: string; bytes: Uint8Array }[];
@@ -23,14 +23,14 @@ afterEach(async () => {
   running.clear();
 });
 
-export interface MeshKitInit extends Partial<Omit<MeshInit, 'handlers'>> {
+export interface TestMeshInit extends Partial<Omit<MeshInit, 'handlers'>> {
   message?: MeshInit['handlers']['message'];
   request?: MeshInit['handlers']['request'];
 }
 
 /** Starts a mesh. By default it listens on a free loopback port. */
-export async function startMesh(init: MeshKitInit = {}): Promise<Recorded> {
-  const recorded = { gossip: [], messages: [], ups: [], downs: [] } as unknown as Omit<Recorded, 'mesh'>;
+export async function startMesh(init: TestMeshInit = {}): Promise<RecordingMesh> {
+  const recorded = { gossip: [], messages: [], ups: [], downs: [] } as unknown as Omit<RecordingMesh, 'mesh'>;
   const created = await createMesh({
     privateKey: randomBytes(32),
     swarmKey: SWARM_KEY,
@@ -52,7 +52,7 @@ export async function startMesh(init: MeshKitInit = {}): Promise<Recorded> {
 }
 
 /** Stops a mesh before the end of the test. */
-export async function stopMesh(recorded: Recorded): Promise<void> {
+export async function stopMesh(recorded: RecordingMesh): Promise<void> {
   running.delete(recorded.mesh);
   await recorded.mesh.stop();
 }

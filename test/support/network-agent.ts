@@ -10,12 +10,12 @@ const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 const socketFor = (address: string) => createSocket(isIPv6(address) ? 'udp6' : 'udp4');
 const arrivals: { sentMs: number; atMs: number }[] = [];
 
-const deeds = {
+const actions = {
   /** Returns 'open', 'silent', or the error code. */
-  reach(protocol: 'tcp' | 'udp', address: string, port: number, patienceMs: number): Promise<string> {
+  reach(protocol: 'tcp' | 'udp', address: string, port: number, timeoutMs: number): Promise<string> {
     const { promise, resolve } = Promise.withResolvers<string>();
     const onError = (error: NodeJS.ErrnoException | null) => error && resolve(String(error.code));
-    setTimeout(resolve, patienceMs, 'silent');
+    setTimeout(resolve, timeoutMs, 'silent');
     if (protocol === 'tcp') {
       const socket = connect(port, address, () => resolve('open')).on('error', onError);
       return promise.finally(() => socket.destroy());
@@ -38,7 +38,7 @@ const deeds = {
   /** Returns the timestamped datagrams received since the last call. */
   arrivals: async () => arrivals.splice(0),
 };
-export type Deeds = typeof deeds;
+export type AgentActions = typeof actions;
 
 for (const port of process.argv.slice(2).map(Number)) {
   await once(createServer((socket) => socket.on('error', () => {}).resume()).listen(port), 'listening');
@@ -48,8 +48,8 @@ for (const port of process.argv.slice(2).map(Number)) {
   });
   await once(socket.bind(port), 'listening');
 }
-process.on('message', async ([deed, ...args]: [keyof Deeds, ...unknown[]]) => {
-  process.send?.([await Reflect.apply(deeds[deed], null, args)]);
+process.on('message', async ([action, ...args]: [keyof AgentActions, ...unknown[]]) => {
+  process.send?.([await Reflect.apply(actions[action], null, args)]);
 });
 process.on('disconnect', () => process.kill(process.pid));
 process.send?.([]);

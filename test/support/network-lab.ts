@@ -6,17 +6,17 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
-import type { Host, HostContext, HostFault, Run } from '../../node/faults/fault.ts';
-import { ONLY_WATCHING } from '../../node/scout/allow-file.ts';
+import type { HostCommand, HostFaultContext, HostFaultType, HostProbe } from '../../node/faults/fault.ts';
+import { MONITOR_ONLY } from '../../node/scout/allow-file.ts';
 import { type LabHost, missingForNetwork, openNetwork } from '../../tools/lab/network.ts';
-import type { Deeds } from './network-agent.ts';
-import { type Need, needsCapability } from './parts.ts';
+import type { AgentActions } from './network-agent.ts';
+import { needsCapability, type Prerequisite } from './parts.ts';
 
 export const PORTS = { ssh: 22, dns: 53, lifeline: 4001, sip: 5060, redis: 6379 } as const;
 /** A port of `here` that is forwarded to the container. */
 export const PUBLISHED_PORT = 8080;
 
-export function needsNetworkLab(): Need {
+export function needsNetworkHarness(): Prerequisite {
   const probe = (): string => {
     const missing = missingForNetwork();
     return missing && `needs ${missing}`;
@@ -26,7 +26,10 @@ export function needsNetworkLab(): Need {
 
 export interface Agent extends LabHost {
   /** Runs an action on the agent. Calls must not overlap. */
-  ask<Deed extends keyof Deeds>(deed: Deed, ...args: Parameters<Deeds[Deed]>): Promise<Awaited<ReturnType<Deeds[Deed]>>>;
+  ask<Deed extends keyof AgentActions>(
+    deed: Deed,
+    ...args: Parameters<AgentActions[Deed]>
+  ): Promise<Awaited<ReturnType<AgentActions[Deed]>>>;
 }
 
 async function withAgent(host: LabHost, children: ChildProcess[]): Promise<Agent> {
@@ -51,9 +54,9 @@ const firewall = (container: LabHost): string => `table ip theirs {
   chain hidden { type nat hook postrouting priority 100; ip saddr ${container.address} masquerade; }
 }\n`;
 
-export type NetworkLab = Awaited<ReturnType<typeof openNetworkLab>>;
+export type NetworkHarness = Awaited<ReturnType<typeof openNetworkHarness>>;
 
-export async function openNetworkLab() {
+export async function openNetworkHarness() {
   const network = await openNetwork();
   const children: ChildProcess[] = [];
   const swarm = await withAgent(network.hub, children);
@@ -63,28 +66,33 @@ export async function openNetworkLab() {
   here.run(['nft', firewall(container)]);
   here.run('tc qdisc add dev docker0 root handle 1: pfifo limit 777'.split(' '));
 
-  const host: Host = {
-    async ask({ run, input = '' }: Run) {
+  const host: HostProbe = {
+    async query({ run, input = '' }: HostCommand) {
       const { status, stdout, stderr } = spawnSync('env', [...here.inside, ...run], { input, encoding: 'utf8' });
       return { code: status, out: stdout, err: stderr };
     },
   };
-  const context: HostContext = {
+  const context: HostFaultContext = {
     runId: 'r1',
     seed: 1,
-    file: ONLY_WATCHING,
+    file: MONITOR_ONLY,
     host,
     tag: 'quilt_3f2a',
     forMs: 600_000,
     labels: { zone: 'a' },
     peers: [{ labels: { zone: 'b' }, addresses: [there.address, there.address6, here.address, '1.1 }; flush ruleset'] }],
-    lifelines: [swarm.address, swarm.address6].map((address) => ({ address, port: PORTS.lifeline })),
+    swarmListeners: [swarm.address, swarm.address6].map((address) => ({ address, port: PORTS.lifeline })),
   };
   const state = (): string => here.run(['sh', '-c', 'nft --handle list ruleset && tc -details qdisc show && ip -brief link']);
-  const perform = (step: object): string => here.run((step as Run).run, (step as Run).input);
+  const perform = (step: object): string => here.run((step as HostCommand).run, (step as HostCommand).input);
 
   /** Runs `look` while the fault is injected. Throws the error messages if the fault is rejected. */
-  async function during<Options>(type: HostFault<Options>, written: unknown, look: () => Promise<void>, other: Partial<HostContext> = {}) {
+  async function during<Options>(
+    type: HostFaultType<Options>,
+    written: unknown,
+    look: () => Promise<void>,
+    other: Partial<HostFaultContext> = {},
+  ) {
     const before = state();
     const changes = await type.changes(type.options.parse(written), { ...context, ...other });
     if (!changes.ok) throw new Error(changes.problems.map(({ message }) => message).join('; '));
@@ -112,7 +120,13 @@ export async function openNetworkLab() {
 }
 
 /** Only an expected 'silent' uses a short timeout, so a slow machine cannot fail the check. */
-export async function finds(expected: string, from: Agent, protocol: 'tcp' | 'udp', address: string, port: number): Promise<void> {
+export async function expectReachability(
+  expected: string,
+  from: Agent,
+  protocol: 'tcp' | 'udp',
+  address: string,
+  port: number,
+): Promise<void> {
   const found = await from.ask('reach', protocol, address, port, expected === 'silent' ? 50 : 20_000);
   expect(found, `${protocol} from ${from.address} to ${address} port ${port}`).toBe(expected);
 }

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { PrintedEvent } from '../../node/commands/parts/once/events.ts';
-import type { SwarmKit } from './swarm-kit.ts';
+import type { SwarmHarness } from './swarm-kit.ts';
 
 /** Over an hour of load, which --once must not wait for. */
 const LOAD = { endpoints: 100, shape: [{ ramp: '100%', over: '10m' }, { hold: '1h' }] };
@@ -12,13 +12,13 @@ export const groupOf = (type: string, behavior: object, more: object = {}): obje
 
 let count = 0;
 
-export function writeScenario(kit: SwarmKit, scenario: object): string {
+export function writeScenario(kit: SwarmHarness, scenario: object): string {
   const path = join(kit.folder, `once-${count++}.yaml`);
   writeFileSync(path, JSON.stringify({ name: 'once', ...scenario }));
   return path;
 }
 
-export async function runOnce(kit: SwarmKit, scenario: object, ...flags: string[]) {
+export async function runOnce(kit: SwarmHarness, scenario: object, ...flags: string[]) {
   const ran = await kit.run('run', writeScenario(kit, scenario), '--once', '--json', ...flags);
   if (ran.out() === '') throw new Error(`exit code ${ran.code}: ${ran.err()}`);
   const lines = ran.out().trimEnd().split('\n');

@@ -2,7 +2,7 @@
 // guards. The test supplies the log entries of the other nodes.
 
 import type { NodeConfig } from '../../node/core/config.ts';
-import type { Effects, NodeEvent, Restored } from '../../node/core/events.ts';
+import type { Effects, NodeEvent, RestoredState } from '../../node/core/events.ts';
 import type { Entry, EntryKind, EntryOf, Message, NodeId } from '../../node/core/messages.ts';
 import { createNode, step } from '../../node/core/node.ts';
 import type { NodeState } from '../../node/core/state.ts';
@@ -10,35 +10,35 @@ import { configOf } from './story.ts';
 
 type Local<E = NodeEvent> = E extends NodeEvent ? Omit<E, 'nowMs'> : never;
 
-export interface OneNode {
+export interface SingleNode {
   readonly state: NodeState;
   /** Advances the clock without sending the node a tick. */
   at(ms: number): void;
-  give(event: Local): Effects;
+  dispatch(event: Local): Effects;
   tick(ms: number): Effects;
-  hear(from: NodeId, message: Message): Effects;
-  learn(entries: readonly Entry[]): Effects;
+  receive(from: NodeId, message: Message): Effects;
+  receiveEntries(entries: readonly Entry[]): Effects;
 }
 
 /** Five load nodes, of which `a` is the founder. In a committee of these five, three are a majority. */
 export const VOTERS: readonly NodeId[] = ['a', 'b', 'c', 'd', 'e'];
 
-export function createOne(self: NodeId, over: Partial<NodeConfig> = {}, restored?: Restored): OneNode {
+export function createSingleNode(self: NodeId, over: Partial<NodeConfig> = {}, restored?: RestoredState): SingleNode {
   const state = createNode(configOf(self, 5, { expectWitnesses: 0, founder: 'a', ...over }), 0, restored);
   let nowMs = 0;
-  const give = (event: Local): Effects => step(state, { ...event, nowMs } as NodeEvent);
+  const dispatch = (event: Local): Effects => step(state, { ...event, nowMs } as NodeEvent);
   return {
     state,
     at: (ms) => {
       nowMs = ms;
     },
-    give,
+    dispatch,
     tick: (ms) => {
       nowMs = ms;
-      return give({ type: 'tick' });
+      return dispatch({ type: 'tick' });
     },
-    hear: (from, message) => give({ type: 'message', from, message }),
-    learn: (entries) => give({ type: 'gossip', from: 'x', gossip: { type: 'entries', entries } }),
+    receive: (from, message) => dispatch({ type: 'message', from, message }),
+    receiveEntries: (entries) => dispatch({ type: 'gossip', from: 'x', gossip: { type: 'entries', entries } }),
   };
 }
 

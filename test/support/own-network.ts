@@ -4,15 +4,15 @@
 import { execFile, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { missingForCable } from '../../tools/lab/janus/cable.ts';
-import { type Need, needsCapability, type SystemPart } from './parts.ts';
+import { missingForVethLink } from '../../tools/lab/janus/cable.ts';
+import { needsCapability, type Prerequisite, type SystemProgram } from './parts.ts';
 
-export const OWN_ADDRESS = '10.77.0.1';
+export const NAMESPACE_ADDRESS = '10.77.0.1';
 
 const SET_UP = [
   'ip link set lo up',
   'ip link add v0 type veth peer name v1',
-  `ip address add ${OWN_ADDRESS}/24 dev v0`,
+  `ip address add ${NAMESPACE_ADDRESS}/24 dev v0`,
   // Chromium aborts its requests (ERR_NETWORK_CHANGED) when an IPv6 link-local address or a carrier appears after its start.
   'ip link set v0 addrgenmode none',
   'ip link set v1 addrgenmode none',
@@ -23,20 +23,20 @@ const SET_UP = [
 ].join(' && ');
 const UNSHARE = ['--net', 'sh', '-c', SET_UP, 'sh'];
 
-export function needsOwnNetwork(...parts: SystemPart[]): Need {
+export function needsNetworkNamespace(...parts: SystemProgram[]): Prerequisite {
   const probe = (): string =>
     spawnSync('unshare', [...UNSHARE, 'true']).status === 0 ? '' : 'cannot create a network namespace on this machine';
   return needsCapability(probe, 'unshare', 'ip', ...parts);
 }
 
 /** For tests with a server at the other end of a veth pair (tools/lab/janus/cable.ts). */
-export const needsCable = (...parts: SystemPart[]): Need =>
-  needsCapability(missingForCable, 'ip', 'setpriv', 'unshare', 'nsenter', ...parts);
+export const needsVethPair = (...parts: SystemProgram[]): Prerequisite =>
+  needsCapability(missingForVethLink, 'ip', 'setpriv', 'unshare', 'nsenter', ...parts);
 
-export const needsChromiumInOwnNetwork = (): Need => needsOwnNetwork('chromium');
+export const needsChromiumInNamespace = (): Prerequisite => needsNetworkNamespace('chromium');
 
 /** Returns the script's output, parsed as JSON. */
-export async function runInOwnNetwork<Result>(script: URL, ...args: string[]): Promise<Result> {
+export async function runInNetworkNamespace<Result>(script: URL, ...args: string[]): Promise<Result> {
   const { stdout } = await promisify(execFile)('unshare', [...UNSHARE, process.execPath, fileURLToPath(script), ...args], {
     timeout: 100_000,
   });
@@ -44,4 +44,4 @@ export async function runInOwnNetwork<Result>(script: URL, ...args: string[]): P
 }
 
 /** For tests that boot machines in containers (tools/lab/boot). */
-export const needsBootLab = (): Need => needsCable('systemd-nspawn');
+export const needsBootLab = (): Prerequisite => needsVethPair('systemd-nspawn');

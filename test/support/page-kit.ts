@@ -5,37 +5,37 @@
 import { join } from 'node:path';
 import type { BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
-import type { StartedView } from '../../tools/console/protocol.ts';
+import type { StartedProcessView } from '../../tools/console/protocol.ts';
 import { launchChromium } from './chromium.ts';
 import { type DemoServer, type DemoServerInit, startDemo } from './console-demo/server.ts';
-import { letOthersGoFirst } from './courtesy.ts';
+import { lowerTestPriority } from './courtesy.ts';
 import { BUILD_MS_MAX, sharedBuild } from './shared-build.ts';
 
-export interface PageKit {
+export interface PageHarness {
   /** Folder of the built page. */
   readonly folder: string;
   open(init?: DemoServerInit, look?: BrowserContextOptions): Promise<{ demo: DemoServer; page: Page }>;
   /** Returns and clears the browser errors recorded so far. */
-  complaints(): string[];
+  takeErrors(): string[];
   /** Closes all pages and demo servers, but not the browser. */
-  tidy(): Promise<void>;
+  closePages(): Promise<void>;
   close(): Promise<void>;
 }
 
-export interface View {
+export interface PageView {
   readonly name: string;
   readonly hash: string;
   /** Selector of the element that appears when the view is complete. */
-  readonly last: string;
+  readonly readySelector: string;
   /** User actions that lead to the view. */
-  readonly reach?: (page: Page, demo: DemoServer) => Promise<void>;
+  readonly navigate?: (page: Page, demo: DemoServer) => Promise<void>;
 }
 
 export const DESKTOP = { width: 1280, height: 900 } as const;
 export const PHONE = { width: 360, height: 740 } as const;
 
 /** A run that another process started while the console's own run is in progress. */
-const besideOwn: StartedView = {
+const otherRun: StartedProcessView = {
   command: 'quilt-swarm run spike.yaml -n 2',
   verb: 'run',
   isRunning: true,
@@ -47,44 +47,44 @@ const besideOwn: StartedView = {
   beside: { run: '2026-11-28T08-00-00-rush-hour', isOwn: true },
 };
 
-export const views: readonly View[] = [
-  { name: 'Scoreboard', hash: '#/live', last: '.events li' },
+export const views: readonly PageView[] = [
+  { name: 'Scoreboard', hash: '#/live', readySelector: '.events li' },
   {
     name: 'Scoreboard, chart data tables open',
     hash: '#/live',
-    last: '.chart table tbody tr',
-    reach: (page) => page.evaluate('for (const behind of document.querySelectorAll("details.table-behind")) behind.open = true'),
+    readySelector: '.chart table tbody tr',
+    navigate: (page) => page.evaluate('for (const behind of document.querySelectorAll("details.table-behind")) behind.open = true'),
   },
   {
     name: 'Scoreboard, log of a node',
     hash: '#/live',
-    last: '.log-lines li',
-    reach: (page) => page.getByRole('button', { name: 'node-2', exact: true }).click(),
+    readySelector: '.log-lines li',
+    navigate: (page) => page.getByRole('button', { name: 'node-2', exact: true }).click(),
   },
   {
     name: 'Scoreboard, stop confirmation',
     hash: '#/live',
-    last: 'dialog[open]',
-    reach: (page) => page.getByRole('button', { name: 'Drain and stop…' }).click(),
+    readySelector: 'dialog[open]',
+    navigate: (page) => page.getByRole('button', { name: 'Drain and stop…' }).click(),
   },
   {
     name: 'Scoreboard, connection lost',
     hash: '#/live',
-    last: '.banner',
-    reach: async (_page, demo) => demo.cut(),
+    readySelector: '.banner',
+    navigate: async (_page, demo) => demo.cut(),
   },
-  { name: 'Catapult', hash: '#/catapult', last: '.curve svg' },
+  { name: 'Catapult', hash: '#/catapult', readySelector: '.curve svg' },
   {
     name: 'Catapult, on clouds',
     hash: '#/catapult',
-    last: '.placement',
-    reach: (page) => page.getByRole('button', { name: 'Clouds' }).click(),
+    readySelector: '.placement',
+    navigate: (page) => page.getByRole('button', { name: 'Clouds' }).click(),
   },
   {
     name: 'Catapult, with problems',
     hash: '#/catapult',
-    last: '.problems li',
-    async reach(page) {
+    readySelector: '.problems li',
+    async navigate(page) {
       await page.locator('.cm-content').click();
       await page.keyboard.press('Control+Home');
       await page.keyboard.type('broken: 1\n');
@@ -93,8 +93,8 @@ export const views: readonly View[] = [
   {
     name: 'Catapult, a new scenario with invalid fields',
     hash: '#/catapult/new',
-    last: '.new-scenario [aria-invalid=true]',
-    async reach(page) {
+    readySelector: '.new-scenario [aria-invalid=true]',
+    async navigate(page) {
       await page.getByLabel('Minutes').fill('soon');
       await page.keyboard.press('Enter');
     },
@@ -102,26 +102,26 @@ export const views: readonly View[] = [
   {
     name: 'Catapult, from a file',
     hash: '#/catapult/new',
-    last: '.curve svg',
-    async reach(page) {
+    readySelector: '.curve svg',
+    async navigate(page) {
       await page.getByLabel('Or from a file').setInputFiles({ name: 'visit.har', mimeType: '', buffer: Buffer.from('{}') });
       await page.locator('.taken li').first().waitFor();
     },
   },
-  { name: 'Runs', hash: '#/runs', last: 'tbody tr' },
-  { name: 'Report', hash: '#/runs/2026-11-27T08-00-00-rush-hour', last: '#run-files' },
-  { name: 'Comparison', hash: '#/runs/a/b', last: '.compared' },
+  { name: 'Runs', hash: '#/runs', readySelector: 'tbody tr' },
+  { name: 'Report', hash: '#/runs/2026-11-27T08-00-00-rush-hour', readySelector: '#run-files' },
+  { name: 'Comparison', hash: '#/runs/a/b', readySelector: '.compared' },
   {
     name: 'Scoreboard, a second run in progress',
     hash: '#/live',
-    last: '.other-run button',
-    reach: async (_page, demo) => demo.tell({ type: 'started', started: besideOwn }),
+    readySelector: '.other-run button',
+    navigate: async (_page, demo) => demo.send({ type: 'started', started: otherRun }),
   },
   {
     name: 'Scoreboard, after the end',
     hash: '#/live',
-    last: '.last-seen[open] .nodes tbody tr',
-    async reach(page, demo) {
+    readySelector: '.last-seen[open] .nodes tbody tr',
+    async navigate(page, demo) {
       demo.finish();
       await page.getByText('Last live view').click();
     },
@@ -132,40 +132,40 @@ export const views: readonly View[] = [
 const NEW = '#/catapult/new';
 
 /** Navigates to a view with a full page load, so that no state of the previous view remains. */
-export async function goToView(page: Page, demo: DemoServer, { hash, last, reach }: View): Promise<void> {
+export async function goToView(page: Page, demo: DemoServer, { hash, readySelector, navigate }: PageView): Promise<void> {
   demo.accept();
   await page.goto('about:blank');
   await page.goto(`${demo.url}/${hash}`);
   if (hash === '#/live') await page.getByRole('timer').waitFor();
   if (hash.startsWith('#/catapult') && hash !== NEW) await page.locator('.curve svg').waitFor();
-  await reach?.(page, demo);
-  await page.locator(last).first().waitFor();
+  await navigate?.(page, demo);
+  await page.locator(readySelector).first().waitFor();
 }
 
 /** Registers the hooks for a `describe` block whose tests share a browser. A test fails if it leaves a browser error unchecked. */
-export function usePageKit(take: (kit: PageKit) => void): void {
-  let kit: PageKit | undefined;
-  letOthersGoFirst();
+export function usePageHarness(take: (harness: PageHarness) => void): void {
+  let harness: PageHarness | undefined;
+  lowerTestPriority();
   beforeAll(async () => {
-    kit = await createPageKit();
-    take(kit);
+    harness = await createPageHarness();
+    take(harness);
   }, BUILD_MS_MAX);
   afterEach(async () => {
-    await kit?.tidy();
-    expect(kit?.complaints()).toEqual([]);
+    await harness?.closePages();
+    expect(harness?.takeErrors()).toEqual([]);
   });
-  afterAll(() => kit?.close());
+  afterAll(() => harness?.close());
 }
 
 /** Returns the horizontal overflow of the page, in pixels. */
-export const overflow = (page: Page): Promise<number> =>
+export const horizontalOverflow = (page: Page): Promise<number> =>
   page.evaluate('document.documentElement.scrollWidth - document.documentElement.clientWidth');
 
-async function createPageKit(): Promise<PageKit> {
+async function createPageHarness(): Promise<PageHarness> {
   const pageFolder = join((await sharedBuild()).distFolder, 'console');
   const browser = await launchChromium();
   const demos: DemoServer[] = [];
-  let complained: string[] = [];
+  let errors: string[] = [];
   return {
     folder: pageFolder,
     async open(init = {}, look = {}) {
@@ -175,17 +175,17 @@ async function createPageKit(): Promise<PageKit> {
       // Browser tests run at low priority, so they need a long timeout.
       page.setDefaultTimeout(90_000);
       page.on('console', (message) => {
-        if (message.type() === 'error' && !message.text().includes('WebSocket')) complained.push(message.text());
+        if (message.type() === 'error' && !message.text().includes('WebSocket')) errors.push(message.text());
       });
-      page.on('pageerror', (error) => complained.push(error.message));
+      page.on('pageerror', (error) => errors.push(error.message));
       return { demo, page };
     },
-    complaints() {
-      const told = complained;
-      complained = [];
+    takeErrors() {
+      const told = errors;
+      errors = [];
       return told;
     },
-    async tidy() {
+    async closePages() {
       for (const context of browser.contexts()) await context.close();
       for (const demo of demos.splice(0)) await demo.close();
     },
@@ -194,7 +194,7 @@ async function createPageKit(): Promise<PageKit> {
 }
 
 /** Replaces the log of every node with these lines. */
-export async function answerLogs(page: Page, ...lines: readonly string[]): Promise<void> {
+export async function mockNodeLogs(page: Page, ...lines: readonly string[]): Promise<void> {
   await page.route('**/api/v1/nodes/**', (route) => route.fulfill({ json: { lines } }));
 }
 

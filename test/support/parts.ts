@@ -9,7 +9,7 @@ import { isCi } from '../../node/adapters/environment.ts';
 import { declarePrograms, isBare } from './program-gate.ts';
 
 /** CI must have each of these: `doctor --for-tests --install` installs those that Debian does not always include. */
-export type SystemPart =
+export type SystemProgram =
   | 'baresip'
   | 'chromium'
   | 'curl'
@@ -39,7 +39,7 @@ export type SystemPart =
   | 'turnserver'
   | 'unshare';
 
-export interface Need {
+export interface Prerequisite {
   isMissing: boolean;
   /** Why the test is skipped; empty when nothing is missing. */
   reason: string;
@@ -48,38 +48,38 @@ export interface Need {
 }
 
 /** Returns the prerequisite for a list of missing programs. Throws in CI, so that the file's tests fail instead of being skipped. */
-export function needOf(missing: readonly string[], isInCi: boolean): Need {
+export function needOf(missing: readonly string[], isInCi: boolean): Prerequisite {
   const reason = missing.length === 0 ? '' : `${missing.join(' and ')} not found; npm test -- --install may install it`;
   if (reason !== '' && isInCi) throw new Error(`a part that this test needs is missing in CI: ${reason}`);
   return needFor(reason);
 }
 
 /** Skips for a reason that installing a package cannot fix. The test is skipped in CI as well. */
-export const needFor = (reason: string): Need => ({
+export const needFor = (reason: string): Prerequisite => ({
   isMissing: reason !== '',
   reason,
   title: (title) => (reason === '' ? title : `${title} (skipped: ${reason})`),
 });
 
 /** Either build of Chromium will do, and the product prefers the headless one. */
-const programsOf = (part: SystemPart): string[] => (part === 'chromium' ? ['chromium-headless-shell', 'chromium'] : [part]);
+const programsOf = (part: SystemProgram): string[] => (part === 'chromium' ? ['chromium-headless-shell', 'chromium'] : [part]);
 
-export function needs(...parts: SystemPart[]): Need {
+export function needs(...parts: SystemProgram[]): Prerequisite {
   const missing = parts.filter((part) => declarePrograms(...programsOf(part)).length === programsOf(part).length);
   return needOf(missing, isCi() && !isBare);
 }
 
 /** Requires programs and a machine capability. `probe` may use the programs, and returns why the test cannot run, or ''. */
-export function needsCapability(probe: () => string, ...parts: SystemPart[]): Need {
+export function needsCapability(probe: () => string, ...parts: SystemProgram[]): Prerequisite {
   const programs = needs(...parts);
   return programs.isMissing ? programs : needFor(probe());
 }
 
-export const needsRoot = (...parts: SystemPart[]): Need =>
+export const needsRoot = (...parts: SystemProgram[]): Prerequisite =>
   needsCapability(() => (process.getuid?.() === 0 && !isBare ? '' : 'needs root'), ...parts);
 
 /** For an expensive additional case of something that `npm test` already covers. */
-export const long: Need = needFor(process.env.QUILT_TEST_LONG === undefined ? 'npm run test:long runs it' : '');
+export const long: Prerequisite = needFor(process.env.QUILT_TEST_LONG === undefined ? 'npm run test:long runs it' : '');
 
 /** For an expensive case that is the only coverage of a feature. */
-export const longOrCi: Need = isCi() ? needFor('') : long;
+export const longOrCi: Prerequisite = isCi() ? needFor('') : long;

@@ -3,30 +3,31 @@
 
 import { unreachable } from '../../node/base/assert.ts';
 import type { Rng } from '../../node/base/rng.ts';
-import type { Range, Shape, Type } from '../../node/wire/per/schema.ts';
+import type { AsnDescriptor, AsnRange, AsnType } from '../../node/wire/per/schema.ts';
 
 /** Names of fields and alternatives, outermost first. */
-export type Path = readonly string[];
+export type FieldPath = readonly string[];
 
-export interface Draw {
+export interface RandomValueOptions {
   readonly rng: Rng;
   /** Whether an optional field or an alternative that is not on the path may be drawn. */
-  readonly allows?: (name: string, type: Type) => boolean;
+  readonly allows?: (name: string, type: AsnType) => boolean;
   /** Returns a value to use instead of a random one. */
-  readonly given?: (name: string, type: Type) => unknown;
+  readonly given?: (name: string, type: AsnType) => unknown;
 }
 
 export const randomBytes = (rng: Rng, count: number): Uint8Array => new Uint8Array(count).map(() => rng.below(256));
 export const oneOf = <Item>(rng: Rng, items: readonly Item[]): Item => items[rng.below(items.length)] as Item;
 
-export const membersOf = (shape: Shape): [string, Type][] => ('root' in shape ? Object.entries({ ...shape.root, ...shape.additions }) : []);
+export const membersOf = (shape: AsnDescriptor): [string, AsnType][] =>
+  'root' in shape ? Object.entries({ ...shape.root, ...shape.additions }) : [];
 
-function isPossible({ shape }: Type): boolean {
+function isPossible({ shape }: AsnType): boolean {
   return shape.kind === 'choice' ? membersOf(shape).some(([, type]) => isPossible(type)) : shape.kind !== 'unsupported';
 }
 
 /** Returns the path to every member of every type within `type`. A type that occurs in several places is expanded only at the first. */
-export function pathsOf({ shape }: Type, seen = new Set<Shape>()): Path[] {
+export function pathsOf({ shape }: AsnType, seen = new Set<AsnDescriptor>()): FieldPath[] {
   if (shape.kind === 'list') return pathsOf(shape.item, seen);
   if (shape.kind === 'open') return pathsOf(shape.inner, seen);
   if (shape.kind === 'recursive') return pathsOf(shape.resolve(), seen);
@@ -36,21 +37,21 @@ export function pathsOf({ shape }: Type, seen = new Set<Shape>()): Path[] {
 }
 
 /** Favors the ends of the range, and covers every encoded length. */
-function randomInteger(rng: Rng, range: Range): number {
+function randomInteger(rng: Rng, range: AsnRange): number {
   const min = Math.max(range.min, -(2 ** 31));
   const max = range.max === Infinity ? 2 ** 31 - 1 : range.max;
   const span = Math.min(max - min + 1, 256 ** (1 + rng.below(4)));
   return oneOf(rng, [min, max, min + Math.floor(rng.float() * span), min + Math.floor(rng.float() * (max - min))]);
 }
 
-const randomSize = (rng: Rng, { min, max }: Range): number => Math.min(min + rng.below(rng.below(16) === 0 ? 200 : 8), max);
+const randomSize = (rng: Rng, { min, max }: AsnRange): number => Math.min(min + rng.below(rng.below(16) === 0 ? 200 : 8), max);
 
 /** Returns a value that contains the member at `path`. Values get sparser with depth, so that recursive types terminate. */
-export function randomValue(type: Type, draw: Draw, path: Path = [], depth = 0): unknown {
+export function randomValue(type: AsnType, draw: RandomValueOptions, path: FieldPath = [], depth = 0): unknown {
   const { shape } = type;
   const { rng, allows, given } = draw;
-  const mayHave = ([name, member]: [string, Type]): boolean => isPossible(member) && (allows?.(name, member) ?? true);
-  const filled = (members: [string, Type][]): unknown =>
+  const mayHave = ([name, member]: [string, AsnType]): boolean => isPossible(member) && (allows?.(name, member) ?? true);
+  const filled = (members: [string, AsnType][]): unknown =>
     Object.fromEntries(
       members.map(([name, member]) => [
         name,
@@ -84,7 +85,8 @@ export function randomValue(type: Type, draw: Draw, path: Path = [], depth = 0):
       return Array.from({ length: Math.min(count, shape.range.max) }, () => randomValue(shape.item, draw, path, depth + 1));
     }
     case 'sequence': {
-      const isNeeded = ([name, member]: [string, Type]): boolean => name === path[0] || (name in shape.root && !('isOptional' in member));
+      const isNeeded = ([name, member]: [string, AsnType]): boolean =>
+        name === path[0] || (name in shape.root && !('isOptional' in member));
       return filled(membersOf(shape).filter((member) => isNeeded(member) || (rng.below(3) === 0 && mayHave(member))));
     }
     case 'choice':

@@ -3,27 +3,27 @@
 
 import { RasClient } from '../../node/h323/ras/client.ts';
 import type { AdmissionInit } from '../../node/h323/ras/types.ts';
-import type { RegisterInit, RegistrationEvent } from '../../node/h323/types.ts';
+import type { H323RegisterInit, H323RegistrationEvent } from '../../node/h323/types.ts';
 import type { UdpNetwork, UdpSocketInit } from '../../node/media/udp.ts';
 import { createAddressTable } from '../../node/media/udp-addresses.ts';
-import type { Signer } from '../../node/wire/h323/h235-auth.ts';
+import type { H235Signer } from '../../node/wire/h323/h235-auth.ts';
 import { type RasBody, RasMessage } from '../../node/wire/h323/ras.ts';
 import { encodeRas } from '../../node/wire/h323/ras-messages.ts';
-import { chosen, decodePer } from '../../node/wire/per/codec.ts';
+import { choiceName, decodePer } from '../../node/wire/per/codec.ts';
 import { startGatekeeper } from '../../tools/target/h323/gatekeeper/gatekeeper.ts';
 import type { Gatekeeper, GatekeeperInit } from '../../tools/target/h323/gatekeeper/types.ts';
-import { TurnedClock } from './turned-clock.ts';
+import { ManualClock } from './turned-clock.ts';
 
 export const HOST = '127.0.0.1';
 export const RAS_PORT = 1719;
 /** The only port outside the run's targets. */
-export const BARRED_PORT = 9;
+export const DISALLOWED_PORT = 9;
 export const guid = (byte: number): Uint8Array => new Uint8Array(16).fill(byte);
 
 const addresses = createAddressTable();
 
-export class RasLab {
-  readonly clock = new TurnedClock(0);
+export class RasHarness {
+  readonly clock = new ManualClock(0);
   readonly wallMs = (): number => 1_700_000_000_000 + this.clock.nowMs();
   readonly packets: { readonly bytes: Uint8Array; readonly message: RasMessage }[] = [];
   /** Counter events reported by the clients. */
@@ -43,11 +43,11 @@ export class RasLab {
       const port = init.port || this.#nextPort++;
       this.sockets.set(port, init);
       const close = (): void => void this.sockets.delete(port);
-      return { local: addresses.intern(HOST, port), send: (bytes, to) => this.carry(bytes, port, to.port), flush() {}, close };
+      return { local: addresses.intern(HOST, port), send: (bytes, to) => this.deliver(bytes, port, to.port), flush() {}, close };
     },
   };
 
-  carry(bytes: Uint8Array, fromPort: number, toPort: number): void {
+  deliver(bytes: Uint8Array, fromPort: number, toPort: number): void {
     const decoded = decodePer(RasMessage, bytes);
     if (decoded.ok) this.packets.push({ bytes, message: decoded.value });
     if (decoded.ok && this.isLost(decoded.value)) return;
@@ -56,11 +56,11 @@ export class RasLab {
   }
 
   settle(): Promise<void> {
-    return this.clock.turn(20);
+    return this.clock.advance(20);
   }
 
   names(): string[] {
-    return this.packets.map(({ message }) => chosen(message));
+    return this.packets.map(({ message }) => choiceName(message));
   }
 
   all<Name extends keyof RasMessage>(name: Name): RasBody<Name>[] {
@@ -75,7 +75,7 @@ export class RasLab {
 
   gatekeeper(init: Partial<GatekeeperInit> = {}): Promise<Gatekeeper> {
     return startGatekeeper({
-      ...this.#surroundings(),
+      ...this.#dependencies(),
       port: RAS_PORT,
       localHost: () => HOST,
       bridgePort: 1720,
@@ -90,13 +90,13 @@ export class RasLab {
     });
   }
 
-  async terminal(name: string, init: Partial<RegisterInit> = {}, address = { host: HOST, port: this.#nextPort++ }) {
-    const events: RegistrationEvent[] = [];
+  async terminal(name: string, init: Partial<H323RegisterInit> = {}, address = { host: HOST, port: this.#nextPort++ }) {
+    const events: H323RegistrationEvent[] = [];
     const admit = (_host: string, port: number): void => {
-      if (port === BARRED_PORT) throw new Error('not invited');
+      if (port === DISALLOWED_PORT) throw new Error('not invited');
     };
     const client = new RasClient(
-      { ...this.#surroundings(), random: () => 0.5, product: 'lab', rasMs: 1_000, admit, onCount: (kind) => this.counts.push(kind) },
+      { ...this.#dependencies(), random: () => 0.5, product: 'lab', rasMs: 1_000, admit, onCount: (kind) => this.counts.push(kind) },
       { role: 'terminal', aliases: [{ kind: 'name', text: name }], address },
       {
         gatekeeper: { host: HOST, port: RAS_PORT },
@@ -110,8 +110,8 @@ export class RasLab {
       },
     );
     await this.settle();
-    const hear = (message: RasMessage, signer: Signer | null = null, fromPort = RAS_PORT): Promise<void> => {
-      this.carry(encodeRas(message, signer), fromPort, client.link.port);
+    const hear = (message: RasMessage, signer: H235Signer | null = null, fromPort = RAS_PORT): Promise<void> => {
+      this.deliver(encodeRas(message, signer), fromPort, client.link.port);
       return this.settle();
     };
     return { client, events, address, hear, call: (to: string, more: Partial<AdmissionInit> = {}) => this.#call(client, to, more) };
@@ -131,7 +131,7 @@ export class RasLab {
     return { admission, told };
   }
 
-  #surroundings() {
+  #dependencies() {
     return { clock: this.clock, wallMs: this.wallMs, network: this.network, host: HOST };
   }
 }

@@ -8,7 +8,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { wallNowMs } from '../../node/adapters/clock.ts';
 import type { SourceFlags } from '../../node/commands/parts/source-flags.ts';
 import { openSources } from '../../node/commands/parts/sources.ts';
-import type { SourceReading } from '../../node/report/analysis/types.ts';
+import type { MetricSourceData } from '../../node/report/analysis/types.ts';
 import type { RunSummary } from '../../node/report/summary-types.ts';
 import { until } from './until.ts';
 
@@ -24,7 +24,7 @@ async function holds(query: string): Promise<boolean> {
   return (await answer?.text())?.includes('"value"') === true;
 }
 
-async function pull(flags: SourceFlags, run: RunSummary): Promise<SourceReading[]> {
+async function pull(flags: SourceFlags, run: RunSummary): Promise<MetricSourceData[]> {
   const sources = await openSources(flags);
   if (!sources.ok) throw new Error(JSON.stringify(sources.problems));
   return sources.value.pull({ folder: '.', summary: { run, nodes: [] }, t0SwarmMs: 0 });

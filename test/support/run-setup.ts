@@ -8,18 +8,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { linkBasePrograms } from './program-gate.ts';
-import { BUILD_FOLDER_VARIABLE, placesIn } from './shared-build.ts';
+import { BUILD_FOLDER_VARIABLE, buildPathsIn } from './shared-build.ts';
 
 const script = fileURLToPath(new URL('../../tools/build.ts', import.meta.url));
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 /** Starts the build when it is requested. Returns a function that cancels the polling and the build. */
 function buildOnDemand(folder: string): () => void {
-  const { wanted, dist, said } = placesIn(folder);
+  const { wanted, dist, said } = buildPathsIn(folder);
   let stop = (): void => {};
-  const looking = setInterval(() => {
+  const poller = setInterval(() => {
     if (!existsSync(wanted)) return;
-    clearInterval(looking);
+    clearInterval(poller);
     const child = spawn(process.execPath, [script, '--out', dist], { stdio: ['ignore', 'pipe', 'pipe'] });
     stop = () => child.kill();
     let [stdout, stderr] = ['', ''];
@@ -30,9 +30,9 @@ function buildOnDemand(folder: string): () => void {
       writeFileSync(`${said}.part`, JSON.stringify({ status, stdout, stderr }));
       renameSync(`${said}.part`, said);
     });
-  }, LOOK_MS);
+  }, POLL_MS);
   return () => {
-    clearInterval(looking);
+    clearInterval(poller);
     stop();
   };
 }

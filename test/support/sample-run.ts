@@ -3,8 +3,8 @@
 // files.
 
 import { keyedRng } from '../../node/base/rng.ts';
-import { type Aggregate, absorb, createAggregate } from '../../node/report/aggregate.ts';
-import type { BoardFacts } from '../../node/report/board-view.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
+import type { DashboardFacts } from '../../node/report/board-view.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 import type { MetricDeclaration, TypeMetrics, Window } from '../../node/report/stats-types.ts';
 import type { NodeFacts, SummaryFacts } from '../../node/report/summary-facts.ts';
@@ -51,7 +51,7 @@ export const SAMPLE_TYPES: readonly TypeMetrics[] = [
 const plannedAt = (peak: number, at: number): number => Math.round(peak * Math.min(1, (at + 1) / 8, Math.max(0, (SECONDS - at) / 4)));
 
 /** Returns a node's fraction of the load at second `at`. The survivors take over the lost node's load after six seconds. */
-function shareOf(node: string, at: number): number {
+function loadFractionOf(node: string, at: number): number {
   if (node === LOST) return at < LOST_AT_S ? 1 / 4 : 0;
   return at < LOST_AT_S + 6 ? 1 / 4 : 1 / 3;
 }
@@ -61,8 +61,8 @@ function sampleWindow(node: string, at: number): Window {
   const statistics = createStatistics();
   const latency = (typicalMs: number): number => typicalMs * Math.exp((rng.float() + rng.float() + rng.float() - 1.5) * 1.1);
   const load = GROUPS.map(({ group, type, peak }) => {
-    const active = Math.round(plannedAt(peak, at) * shareOf(node, at));
-    const before = at === 0 ? 0 : Math.round(plannedAt(peak, at - 1) * shareOf(node, at - 1));
+    const active = Math.round(plannedAt(peak, at) * loadFractionOf(node, at));
+    const before = at === 0 ? 0 : Math.round(plannedAt(peak, at - 1) * loadFractionOf(node, at - 1));
     const recorder = statistics.tagged({ group });
     for (let sample = 0; sample < active * 2; sample++) {
       if (type === 'websocket') {
@@ -84,7 +84,7 @@ function sampleWindow(node: string, at: number): Window {
         statistics.error('target', group, 'status-503', 'GET http://127.0.0.1:8080/meetings/12/roster: 503 Service Unavailable');
     }
     const started = Math.max(0, active - before);
-    for (let life = 0; life < started; life++) {
+    for (let session = 0; session < started; session++) {
       recorder.trend('ep_join_duration').record(latency(type === 'http' ? 30 : 12));
       recorder.trend('ep_start_lateness').record(latency(0.8));
       if (type === 'websocket') recorder.trend('ws_connecting').record(latency(9));
@@ -122,7 +122,7 @@ function sampleWindow(node: string, at: number): Window {
 export function sampleAggregate(untilS = SECONDS): Aggregate {
   const aggregate = createAggregate({ isWinner: () => true });
   for (let at = 0; at < untilS; at++) {
-    for (const node of NODES) if (node !== LOST || at < LOST_AT_S - 1) absorb(aggregate, node, sampleWindow(node, at));
+    for (const node of NODES) if (node !== LOST || at < LOST_AT_S - 1) addWindowToAggregate(aggregate, node, sampleWindow(node, at));
   }
   return aggregate;
 }
@@ -198,7 +198,7 @@ export function sampleFacts(changes: Partial<SummaryFacts> & { readonly limitMs?
   };
 }
 
-export function sampleBoardFacts(changes: Partial<BoardFacts> = {}): BoardFacts {
+export function sampleDashboardFacts(changes: Partial<DashboardFacts> = {}): DashboardFacts {
   return {
     scenario: 'demo',
     phase: 'running',
@@ -214,7 +214,7 @@ export function sampleBoardFacts(changes: Partial<BoardFacts> = {}): BoardFacts 
       group,
       type,
       planned: plannedAt(peak, 11),
-      plannedLately: plannedAt(peak, 11),
+      plannedRecentMin: plannedAt(peak, 11),
       peak,
     })),
     types: SAMPLE_TYPES,

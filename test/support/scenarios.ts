@@ -5,14 +5,14 @@ import fc from 'fast-check';
 import { z } from 'zod';
 import { ok } from '../../node/base/errors.ts';
 import type { ValidGroup, ValidScenario } from '../../node/plan/scenario-types.ts';
-import { type Stage, segmentsOf } from '../../node/plan/shape.ts';
+import { type LoadStage, segmentsOf } from '../../node/plan/shape.ts';
 import type { EndpointKind } from '../../scenarios/endpoint-kind.ts';
 import { NO_FILES, type ScenarioFiles } from '../../scenarios/endpoint-kind.ts';
 import { parseScenario } from '../../scenarios/parse.ts';
 import { renderProblems } from '../../scenarios/problems.ts';
 
 /** Mock `http` and `exec` types with the minimum that validation needs. */
-export const plainKinds: readonly EndpointKind[] = [
+export const mockEndpointKinds: readonly EndpointKind[] = [
   {
     type: 'http',
     options: z.strictObject({ url: z.string(), wait: z.number().optional(), captures: z.record(z.string(), z.string()).optional() }),
@@ -45,14 +45,14 @@ export const filesOf = (files: Readonly<Record<string, string | Uint8Array>>): S
 });
 
 export function parsed(text: string, variables: Readonly<Record<string, string>> = {}, files: ScenarioFiles = NO_FILES): ValidScenario {
-  const result = parseScenario(text, 'scenario.yaml', { endpointTypes: plainKinds, variables, files });
+  const result = parseScenario(text, 'scenario.yaml', { endpointTypes: mockEndpointKinds, variables, files });
   if (!result.ok) throw new Error(renderProblems(result.problems));
   return result.value;
 }
 
 /** Returns the problem lines that a user would see, or an empty array if the scenario is valid. */
 export function problemLines(text: string, variables: Readonly<Record<string, string>> = {}, files: ScenarioFiles = NO_FILES): string[] {
-  const result = parseScenario(text, 'scenario.yaml', { endpointTypes: plainKinds, variables, files });
+  const result = parseScenario(text, 'scenario.yaml', { endpointTypes: mockEndpointKinds, variables, files });
   return result.ok ? [] : renderProblems(result.problems).split('\n').slice(0, -1);
 }
 
@@ -110,7 +110,7 @@ export function hundredths(max: number): fc.Arbitrary<number> {
 const level = fc.oneof(fc.integer({ min: 0, max: 60 }), hundredths(60));
 const lengthMs = fc.integer({ min: 1, max: 20_000 });
 
-export const anyStage: fc.Arbitrary<Stage> = fc.oneof(
+export const anyStage: fc.Arbitrary<LoadStage> = fc.oneof(
   fc.record({ kind: fc.constant('ramp' as const), to: level, overMs: lengthMs }),
   fc.record({ kind: fc.constant('hold' as const), forMs: lengthMs }),
   fc.record({ kind: fc.constant('step' as const), to: level, forMs: fc.integer({ min: 0, max: 20_000 }) }),

@@ -1,12 +1,12 @@
 // Builds logs for core tests as real authors would: entries are sealed, hash-chained, and have increasing Lamport
 // times. The test decides which node receives which entry.
 
-import { absorb, createFacts, type Facts, refOf } from '../../node/core/facts.ts';
+import { applyEntry, createLogFacts, type LogFacts, refOf } from '../../node/core/facts.ts';
 import type { Capabilities, DecisionRef, Entry, EntryBodies, EntryDraft, EntryKind, EntryOf, NodeId } from '../../node/core/messages.ts';
 import { memberOf } from './core-arbitraries.ts';
 import { manifestOf, sealForTests, signedForTests } from './story.ts';
 
-export interface Scribe {
+export interface LogBuilder {
   readonly entries: Entry[];
   write<K extends EntryKind>(author: NodeId, kind: K, body: EntryBodies[K]): EntryOf<K>;
   hello(author: NodeId, over?: Partial<EntryBodies['hello']>): Entry;
@@ -24,7 +24,7 @@ export interface Scribe {
 const capabilities: Capabilities = memberOf('x', 2000).capabilities;
 const refOrNull = (entry: Entry | null): DecisionRef | null => (entry === null ? null : refOf(entry));
 
-export function createScribe(): Scribe {
+export function createLogBuilder(): LogBuilder {
   const entries: Entry[] = [];
   const write = <K extends EntryKind>(author: NodeId, kind: K, body: EntryBodies[K]): EntryOf<K> => {
     const own = entries.filter((entry) => entry.author === author);
@@ -33,14 +33,14 @@ export function createScribe(): Scribe {
     entries.push(entry);
     return entry as EntryOf<K>;
   };
-  const scribe: Scribe = {
+  const builder: LogBuilder = {
     entries,
     write,
     found(founder, voters, acceptors = voters.slice(-3)) {
-      scribe.elect(1, founder, [founder]);
-      const joint = scribe.committee(founder, 1, null, voters, [founder]);
+      builder.elect(1, founder, [founder]);
+      const joint = builder.committee(founder, 1, null, voters, [founder]);
       for (const voter of new Set([founder, ...acceptors])) write(voter, 'accept', { term: 1, length: 1, decision: refOf(joint) });
-      return scribe.committee(founder, 1, joint, voters);
+      return builder.committee(founder, 1, joint, voters);
     },
     committee: (author, term, previous, voters, outgoing = []) =>
       write(author, 'committee', { term, previous: refOrNull(previous), voters, outgoing }),
@@ -73,11 +73,11 @@ export function createScribe(): Scribe {
         ...over,
       }),
   };
-  return scribe;
+  return builder;
 }
 
-export function factsOf(entries: readonly Entry[]): Facts {
-  const facts = createFacts();
-  for (const entry of entries) absorb(facts, entry, (order) => order.signature[0] === 1);
+export function factsOf(entries: readonly Entry[]): LogFacts {
+  const facts = createLogFacts();
+  for (const entry of entries) applyEntry(facts, entry, (order) => order.signature[0] === 1);
   return facts;
 }

@@ -6,7 +6,7 @@ import { dirname, join, relative } from 'node:path';
 import { until } from './until.ts';
 
 export const BUILD_FOLDER_VARIABLE = 'QUILT_TEST_BUILD';
-export const placesIn = (folder: string) => ({
+export const buildPathsIn = (folder: string) => ({
   /** Created to request the build. */
   wanted: join(folder, 'wanted'),
   dist: join(folder, 'dist'),
@@ -31,7 +31,7 @@ export function buildFolder(): string {
 }
 
 export async function sharedBuild(): Promise<SharedBuild> {
-  const { wanted, dist, said } = placesIn(buildFolder());
+  const { wanted, dist, said } = buildPathsIn(buildFolder());
   writeFileSync(wanted, '');
   await until('the program is built for all tests', () => existsSync(said), BUILD_MS_MAX);
   return { ...(JSON.parse(readFileSync(said, 'utf8')) as Omit<SharedBuild, 'distFolder'>), distFolder: dist };

@@ -7,7 +7,7 @@ import type { Rng } from '../../node/base/rng.ts';
 const BYTES_MAX = 8192;
 
 /** Tokens that commonly break parsers. */
-const stumbles = [
+const trickyTokens = [
   '\r\n',
   '\r\n\r\n',
   '\r\n ',
@@ -53,11 +53,11 @@ function spliced(bytes: Buffer, from: number, to: number, middle: Uint8Array): B
 }
 
 const randomBytes = (rng: Rng, length: number): Buffer => Buffer.from(Array.from({ length }, () => rng.below(256)));
-const spot = (bytes: Buffer, rng: Rng): number => rng.below(bytes.length + 1);
+const randomOffset = (bytes: Buffer, rng: Rng): number => rng.below(bytes.length + 1);
 
 /** Picks a random range of at most `most` bytes. */
 function part(bytes: Buffer, rng: Rng, most: number): readonly [number, number] {
-  const from = spot(bytes, rng);
+  const from = randomOffset(bytes, rng);
   return [from, Math.min(bytes.length, from + rng.below(most + 1))];
 }
 
@@ -72,7 +72,7 @@ const mutations: readonly Mutation[] = [
     }
     return flipped;
   },
-  (bytes, rng) => bytes.subarray(0, spot(bytes, rng)),
+  (bytes, rng) => bytes.subarray(0, randomOffset(bytes, rng)),
   function cut(bytes, rng) {
     const [from, to] = part(bytes, rng, 40);
     return spliced(bytes, from, to, Buffer.alloc(0));
@@ -83,7 +83,7 @@ const mutations: readonly Mutation[] = [
   },
   function stumble(bytes, rng) {
     const [from, to] = part(bytes, rng, 2);
-    return spliced(bytes, from, to, pick(stumbles, rng));
+    return spliced(bytes, from, to, pick(trickyTokens, rng));
   },
   function borrow(bytes, rng, corpus) {
     const other = pick(corpus, rng);

@@ -2,8 +2,8 @@
 // transcript of messages, events and counters. '>' marks a message from the stack, and '<' one from the peer.
 
 import type { NetAddress } from '../../node/media/udp.ts';
-import type { CallEvent, IncomingCall, InviteInit, SipAgent, SipAgentInit, SipCall, SipStackInit } from '../../node/sip/types.ts';
-import { agentInit, createSipLab } from './sipstack-lab.ts';
+import type { InviteInit, SipAgent, SipAgentInit, SipCall, SipCallEvent, SipIncomingCall, SipStackInit } from '../../node/sip/types.ts';
+import { agentInit, createSipHarness } from './sipstack-lab.ts';
 import type { Story } from './sipstack-stories.ts';
 import { brief, peerRequest, type ReplyParts, type RequestParts, replyText, SDP, tagIn } from './sipstack-wire.ts';
 
@@ -11,7 +11,7 @@ export interface Scene {
   readonly lines: string[];
   readonly agent: SipAgent;
   /** Returns the most recent incoming call. */
-  incoming(): IncomingCall;
+  incoming(): SipIncomingCall;
   note(text: string): void;
   to(atMs: number): void;
   nowMs(): number;
@@ -27,7 +27,7 @@ export interface Scene {
   end(): Promise<readonly string[]>;
 }
 
-export const describeEvent = (event: CallEvent): string => {
+export const describeEvent = (event: SipCallEvent): string => {
   switch (event.kind) {
     case 'failed':
       return `failed ${event.cause} ${event.status ?? ''} ${event.reason}`.trim().replace(/ {2,}/g, ' ');
@@ -50,13 +50,13 @@ export interface SceneInit {
   readonly agent?: Partial<SipAgentInit>;
   readonly stack?: Partial<SipStackInit>;
   /** Handles an incoming call. By default, the call rings. */
-  readonly onInvite?: (call: IncomingCall) => void;
+  readonly onInvite?: (call: SipIncomingCall) => void;
   /** Handles call events. By default, the peer's offers are answered. */
-  readonly onEvent?: (event: CallEvent, call: SipCall) => void;
+  readonly onEvent?: (event: SipCallEvent, call: SipCall) => void;
 }
 
 export async function createScene({ agent: agentOver, stack, onInvite, onEvent }: SceneInit = {}): Promise<Scene> {
-  const { clock, network, host } = createSipLab();
+  const { clock, network, host } = createSipHarness();
   const lines: string[] = [];
   const note = (text: string): void => {
     lines.push(`${String(Math.round(clock.nowMs())).padStart(6)} ${text}`);
@@ -77,12 +77,12 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
   const peer = await open('10.0.0.2');
   const stranger = await open('10.0.0.3');
   const to: NetAddress = network.address('10.0.0.1', 5060);
-  const listen = (event: CallEvent, call: SipCall): void => {
+  const listen = (event: SipCallEvent, call: SipCall): void => {
     note(`  told ${describeEvent(event)}`);
     if (onEvent !== undefined) onEvent(event, call);
     else if (event.kind === 'offer') event.offer.answer(SDP);
   };
-  let incoming: IncomingCall | null = null;
+  let incoming: SipIncomingCall | null = null;
   const agent = await ours.createAgent(
     agentInit('a', '10.0.0.1', {
       onInvite(call) {
@@ -152,10 +152,10 @@ export const within = (scene: Scene, cseq: number, answer = '200 INVITE'): Reque
 
 /** Wraps a script so that it runs on a fresh scene. */
 export const scene =
-  (tell: (scene: Scene) => void, init: SceneInit = {}): Story =>
+  (script: (scene: Scene) => void, init: SceneInit = {}): Story =>
   async () => {
     const made = await createScene(init);
-    tell(made);
+    script(made);
     return made.end();
   };
 

@@ -3,9 +3,9 @@
 // after it, and no ringing after the answer.
 
 import type { Rng } from '../../node/base/rng.ts';
-import type { CallEvent, IncomingCall, SipAgentInit, SipCall, SipStackInit } from '../../node/sip/types.ts';
+import type { SipAgentInit, SipCall, SipCallEvent, SipIncomingCall, SipStackInit } from '../../node/sip/types.ts';
 import { describeEvent } from './sipstack-calls.ts';
-import { agentInit, createSipLab, lossy, type SimClock } from './sipstack-lab.ts';
+import { agentInit, createSipHarness, lossy, type SimClock } from './sipstack-lab.ts';
 import { SDP } from './sipstack-wire.ts';
 
 export const roles = [
@@ -29,7 +29,7 @@ export interface Side {
   endedAtMs: number | null;
 }
 
-export interface CrowdInit {
+export interface CallSimulationInit {
   readonly seed: number;
   readonly calls: number;
   readonly loss: number;
@@ -57,11 +57,11 @@ function problemsOf({ events, role }: Side): string[] {
   return problems.map((problem) => `${role}: ${problem}: ${events.join(', ')}`);
 }
 
-export async function runCrowd(init: CrowdInit) {
-  const { clock, network, host, rng } = createSipLab(init.seed);
+export async function simulateCalls(init: CallSimulationInit) {
+  const { clock, network, host, rng } = createSipHarness(init.seed);
   const fate = lossy(rng, { loss: init.loss, duplicate: 0.1, delayMsMax: 200 });
   const [cutAtMs, healedAtMs] = init.cut ?? [0, 0];
-  network.fate = (...datagram) => (clock.nowMs() >= cutAtMs && clock.nowMs() < healedAtMs ? [] : fate(...datagram));
+  network.deliveryPolicy = (...datagram) => (clock.nowMs() >= cutAtMs && clock.nowMs() < healedAtMs ? [] : fate(...datagram));
   const here = await host('10.0.0.1', init.stack);
   const there = await host('10.0.0.2', init.stack);
   const callers: Side[] = [];
@@ -75,7 +75,7 @@ export async function runCrowd(init: CrowdInit) {
         const side: Side = { role, startedAtMs: clock.nowMs(), events: [], endedAtMs: null };
         called.push(side);
         call.listen((event) => {
-          tell(side, event, clock);
+          recordEvent(side, event, clock);
           if (event.kind === 'answered' && role === 'busy-talk') {
             later(rng.below(3000), () => call.reinvite(SDP));
             later(20_000 + rng.below(5000), () => call.hangUp());
@@ -97,7 +97,7 @@ export async function runCrowd(init: CrowdInit) {
       sdp: SDP,
       headers: [['X-Role', role]],
       onEvent(event) {
-        tell(side, event, clock);
+        recordEvent(side, event, clock);
         if (event.kind !== 'answered') return;
         if (role === 'busy-talk') {
           later(rng.below(3000), () => call.reinvite(SDP));
@@ -129,13 +129,13 @@ export async function runCrowd(init: CrowdInit) {
   };
 }
 
-function tell(side: Side, event: CallEvent, clock: SimClock): void {
+function recordEvent(side: Side, event: SipCallEvent, clock: SimClock): void {
   side.events.push(describeEvent(event).replace(/^(failed \S+).*/, '$1'));
   if (event.kind === 'failed' || event.kind === 'ended') side.endedAtMs = clock.nowMs();
   if (event.kind === 'offer') event.offer.answer(SDP);
 }
 
-function behave(call: IncomingCall, role: Role, rng: Rng, later: (ms: number, action: () => void) => void): void {
+function behave(call: SipIncomingCall, role: Role, rng: Rng, later: (ms: number, action: () => void) => void): void {
   later(PATIENCE_MS, () => call.reject(480));
   later(rng.below(300), () => call.ring(180, { isReliable: true }));
   if (role === 'refuse') later(rng.below(3000), () => call.reject(486));
@@ -144,7 +144,7 @@ function behave(call: IncomingCall, role: Role, rng: Rng, later: (ms: number, ac
 }
 
 /** Returns the distinct final events of each role. */
-export function endsOf(sides: readonly Side[]): Record<string, string[]> {
+export function finalEventsOf(sides: readonly Side[]): Record<string, string[]> {
   const byRole = roles.map((role) => {
     const ends = sides.filter((side) => side.role === role).map(({ events }) => events.at(-1) ?? 'nothing');
     return [role, [...new Set(ends)].sort()] as const;

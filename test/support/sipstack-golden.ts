@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { Stories } from './sipstack-stories.ts';
 
-export function itTells(file: string, stories: Stories): void {
+export function testTranscripts(file: string, stories: Stories): void {
   const text = readFileSync(new URL(`../golden/sip/${file}.txt`, import.meta.url), 'utf8');
   const expected = new Map(
     text

@@ -47,12 +47,12 @@ export function createSimClock(): SimClock {
 }
 
 /** Returns the delays in ms after which copies of a datagram arrive. An empty array means that it is lost. */
-export type Fate = (text: string, from: NetAddress, to: NetAddress) => readonly number[];
+export type DeliveryPolicy = (text: string, from: NetAddress, to: NetAddress) => readonly number[];
 
 export interface SimNetwork extends UdpNetwork {
   /** Called for every sent datagram, with its delivery delays. */
   onSent: (text: string, from: NetAddress, to: NetAddress, delays: readonly number[]) => void;
-  fate: Fate;
+  deliveryPolicy: DeliveryPolicy;
   openSockets(): number;
 }
 
@@ -70,7 +70,7 @@ export function createSimNetwork(clock: SimClock): SimNetwork {
     kind: 'dgram',
     address,
     onSent: () => {},
-    fate: () => [1],
+    deliveryPolicy: () => [1],
     open(init) {
       const local = address(init.host, init.port === 0 ? ports++ : init.port);
       sockets.set(local, init);
@@ -78,7 +78,7 @@ export function createSimNetwork(clock: SimClock): SimNetwork {
         local,
         send(bytes, to) {
           const text = Buffer.from(bytes).toString();
-          const delays = network.fate(text, local, to);
+          const delays = network.deliveryPolicy(text, local, to);
           network.onSent(text, local, to, delays);
           for (const delayMs of delays) {
             clock.at(clock.nowMs() + delayMs, () => sockets.get(to)?.onPacket(Buffer.from(text), local, clock.nowMs()));
@@ -97,7 +97,7 @@ export function createSimNetwork(clock: SimClock): SimNetwork {
 
 /** Loses, duplicates and delays datagrams at random. */
 export const lossy =
-  (rng: Rng, { loss = 0, duplicate = 0, delayMsMax = 50 }): Fate =>
+  (rng: Rng, { loss = 0, duplicate = 0, delayMsMax = 50 }): DeliveryPolicy =>
   () => {
     if (rng.float() < loss) return [];
     const delay = (): number => 1 + rng.below(delayMsMax);
@@ -109,14 +109,14 @@ export interface Host {
   readonly counts: Map<string, number>;
 }
 
-export interface SipLab {
+export interface SipHarness {
   readonly clock: SimClock;
   readonly network: SimNetwork;
   readonly rng: Rng;
   host(ip: string, over?: Partial<SipStackInit>): Promise<Host>;
 }
 
-export function createSipLab(seed = 1): SipLab {
+export function createSipHarness(seed = 1): SipHarness {
   const clock = createSimClock();
   const network = createSimNetwork(clock);
   const rng = createRng(seed);

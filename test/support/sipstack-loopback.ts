@@ -7,7 +7,16 @@ import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { createRng } from '../../node/base/rng.ts';
 import { createUdpNetwork } from '../../node/media/udp-network.ts';
 import { createSipStack } from '../../node/sip/stack.ts';
-import type { CallEvent, IncomingCall, InviteInit, SipAgent, SipAgentInit, SipCall, SipStack, SipStackInit } from '../../node/sip/types.ts';
+import type {
+  InviteInit,
+  SipAgent,
+  SipAgentInit,
+  SipCall,
+  SipCallEvent,
+  SipIncomingCall,
+  SipStack,
+  SipStackInit,
+} from '../../node/sip/types.ts';
 import { createTimers } from '../../node/worker/timers.ts';
 import { describeEvent } from './sipstack-calls.ts';
 import { SDP } from './sipstack-wire.ts';
@@ -21,20 +30,20 @@ export interface Endpoint {
   readonly counts: Map<string, number>;
   /** The events of all calls of the agent, in order. */
   readonly events: string[];
-  readonly incoming: IncomingCall[];
+  readonly incoming: SipIncomingCall[];
   readonly timersWaiting: () => number;
   readonly port: number;
   invite(target: string, over?: Partial<InviteInit>): SipCall;
-  told(event: string): Promise<void>;
-  counted(kind: string): Promise<void>;
+  waitForEvent(event: string): Promise<void>;
+  waitForCount(kind: string): Promise<void>;
 }
 
 export interface EndpointInit {
   readonly stack?: Partial<Omit<SipStackInit, 'local'>>;
   readonly transport?: SipStackInit['local']['transport'];
   readonly agent?: Partial<SipAgentInit>;
-  readonly onInvite?: (call: IncomingCall) => void;
-  readonly onEvent?: (event: CallEvent, call: SipCall) => void;
+  readonly onInvite?: (call: SipIncomingCall) => void;
+  readonly onEvent?: (event: SipCallEvent, call: SipCall) => void;
 }
 
 const closers: (() => Promise<unknown> | unknown)[] = [];
@@ -52,7 +61,7 @@ export async function startEndpoint({
 }: EndpointInit = {}): Promise<Endpoint> {
   const counts = new Map<string, number>();
   const events: string[] = [];
-  const incoming: IncomingCall[] = [];
+  const incoming: SipIncomingCall[] = [];
   const network = createUdpNetwork({ nowMs: monotonicNowMs });
   const timers = createTimers({
     nowMs: monotonicNowMs,
@@ -75,7 +84,7 @@ export async function startEndpoint({
     network.close();
     timers.close();
   });
-  const listen = (event: CallEvent, call: SipCall): void => {
+  const listen = (event: SipCallEvent, call: SipCall): void => {
     events.push(describeEvent(event));
     if (onEvent !== undefined) onEvent(event, call);
     else if (event.kind === 'offer') event.offer.answer(SDP);
@@ -104,25 +113,25 @@ export async function startEndpoint({
     timersWaiting: timers.waiting,
     port: stack.local.port,
     invite: (target, init = {}) => agent.invite({ target, sdp: SDP, onEvent: listen, ...init }),
-    told: (event) => until(`event ${event} occurs (so far: ${events.join(', ')})`, () => events.includes(event)),
-    counted: (kind) =>
+    waitForEvent: (event) => until(`event ${event} occurs (so far: ${events.join(', ')})`, () => events.includes(event)),
+    waitForCount: (kind) =>
       until(`counter ${kind} is incremented (so far: ${[...counts.keys()].join(', ')})`, () => (counts.get(kind) ?? 0) > 0),
   };
 }
 
 export interface Peer {
   readonly port: number;
-  readonly heard: string[];
+  readonly received: string[];
   send(text: string | Uint8Array): void;
   /** Waits for the `index`-th received message with this prefix. */
-  hears(start: string, index?: number): Promise<string>;
+  waitForMessage(start: string, index?: number): Promise<string>;
 }
 
-const hearing =
-  (heard: readonly string[]) =>
+const messageWaiter =
+  (received: readonly string[]) =>
   async (start: string, index = 0): Promise<string> => {
-    const found = (): string | undefined => heard.filter((text) => text.startsWith(start))[index];
-    await until(`${start} is received (so far: ${heard.map((text) => text.split('\r\n')[0]).join(', ')})`, () => found() !== undefined);
+    const found = (): string | undefined => received.filter((text) => text.startsWith(start))[index];
+    await until(`${start} is received (so far: ${received.map((text) => text.split('\r\n')[0]).join(', ')})`, () => found() !== undefined);
     return found() as string;
   };
 
@@ -131,15 +140,15 @@ export async function udpPeer(toPort: number, onText: (text: string, peer: Peer)
   const socket = createSocket('udp4');
   await new Promise<void>((resolve) => socket.bind(0, HOST, resolve));
   closers.push(() => new Promise<void>((resolve) => socket.close(resolve)));
-  const heard: string[] = [];
+  const received: string[] = [];
   const peer: Peer = {
     port: socket.address().port,
-    heard,
+    received,
     send: (text) => socket.send(text, toPort, HOST),
-    hears: hearing(heard),
+    waitForMessage: messageWaiter(received),
   };
   socket.on('message', (bytes, { port }) => {
-    heard.push(bytes.toString());
+    received.push(bytes.toString());
     onText(bytes.toString(), peer);
   });
   return peer;
@@ -155,7 +164,7 @@ export async function tcpPeer(toPort: number): Promise<StreamPeer> {
   const socket = connect(toPort, HOST);
   await new Promise<void>((resolve) => socket.once('connect', resolve));
   closers.push(() => socket.destroy());
-  const heard: string[] = [];
+  const received: string[] = [];
   let isClosed = false;
   let text = '';
   socket.on('error', () => {});
@@ -167,10 +176,17 @@ export async function tcpPeer(toPort: number): Promise<StreamPeer> {
     for (let end = text.indexOf('\r\n\r\n'); end >= 0; end = text.indexOf('\r\n\r\n')) {
       const length = end + 4 + Number(/^Content-Length: (\d+)/im.exec(text.slice(0, end))?.[1] ?? 0);
       if (text.length < length) return;
-      heard.push(text.slice(0, length));
+      received.push(text.slice(0, length));
       text = text.slice(length);
     }
   });
   const { localPort = 0 } = socket;
-  return { socket, port: localPort, heard, send: (bytes) => void socket.write(bytes), hears: hearing(heard), isClosed: () => isClosed };
+  return {
+    socket,
+    port: localPort,
+    received,
+    send: (bytes) => void socket.write(bytes),
+    waitForMessage: messageWaiter(received),
+    isClosed: () => isClosed,
+  };
 }

@@ -2,11 +2,11 @@
 // messages are sent, events are reported and the transaction is removed. Time advances in the 5 ms steps of the stack's
 // timer wheel.
 
-import { type ClientOwner, ClientTransactions } from '../../node/sip/client-transactions.ts';
+import { type ClientTransactionOwner, ClientTransactions } from '../../node/sip/client-transactions.ts';
 import { defaultTimers } from '../../node/sip/machine.ts';
 import { newRequest } from '../../node/sip/outgoing-request.ts';
-import type { Path, Port } from '../../node/sip/path.ts';
-import { type ServerOwner, ServerTransactions } from '../../node/sip/server-transactions.ts';
+import type { SipPath, SipPort } from '../../node/sip/path.ts';
+import { type ServerTransactionOwner, ServerTransactions } from '../../node/sip/server-transactions.ts';
 import { createSimClock } from './sipstack-lab.ts';
 import { brief, parsedRequest, parsedResponse, peerRequest, replyText } from './sipstack-wire.ts';
 
@@ -24,12 +24,12 @@ function createScene({ isReliable = false, isSendable = true }: MachineInit) {
   const note = (text: string): void => {
     lines.push(`${String(clock.nowMs()).padStart(6)} ${text}`);
   };
-  const path: Path = {
+  const path: SipPath = {
     transport: isReliable ? 'tcp' : 'udp',
     isReliable,
     via: `SIP/2.0/${isReliable ? 'TCP' : 'UDP'} 10.0.0.1:5060`,
     remote: { host: '10.0.0.2', port: 5060 },
-    port: {} as Port,
+    port: {} as SipPort,
     isOpen: isSendable,
     send(message) {
       note(`sends ${brief(message.toString())}`);
@@ -54,7 +54,7 @@ function createScene({ isReliable = false, isSendable = true }: MachineInit) {
 export function clientMachine(method: string, over: MachineInit = {}) {
   const { clock, lines, note, path, watch, to, init } = createScene(over);
   const clients = new ClientTransactions(init);
-  const owner: ClientOwner = {
+  const owner: ClientTransactionOwner = {
     onResponse: (_request, response) => note(`told ${response.status}`),
     onNoResponse: (_request, cause, detail) => note(`told ${cause}: ${detail}`),
   };
@@ -90,7 +90,7 @@ export function serverMachine(method: string, over: MachineInit = {}) {
   note(`gets ${method}`);
   const transaction = servers.serve(request, path, path);
   if (transaction === null) throw new Error('no room');
-  const owner: ServerOwner = { onAck: () => note('told ACK'), onNoAck: () => note('told: no ACK') };
+  const owner: ServerTransactionOwner = { onAck: () => note('told ACK'), onNoAck: () => note('told: no ACK') };
   transaction.owner = owner;
   watch(servers.size);
   const receive = (what: string): void => {
@@ -111,7 +111,7 @@ export function serverMachine(method: string, over: MachineInit = {}) {
     },
     repeat(): void {
       note('repeats');
-      servers.repeat(transaction);
+      servers.retransmit(transaction);
     },
     size: () => servers.size,
   };

@@ -22,14 +22,14 @@ const NOW_MS = T0_MS + 3_600_500;
 
 export const pulledSources = (await loadMetricSources()).filter((source) => source.kind === 'pulled');
 
-export interface Asked {
+export interface RecordedSourceRequest {
   readonly url: URL;
   readonly headers: IncomingMessage['headers'];
   readonly body: string;
 }
 
 /** Returns the response body, or null for a request that violates the documentation. `atS` is the time of the sample. */
-type Api = (asked: Asked, atS: number, nowS: number) => unknown;
+type Api = (asked: RecordedSourceRequest, atS: number, nowS: number) => unknown;
 
 export const nerdGraphRows = (results: unknown[]): unknown => ({ data: { actor: { account: { nrql: { results } } } } });
 
@@ -89,16 +89,16 @@ export function scratchFolder(): string {
   return folder;
 }
 
-export interface LabInit {
+export interface SourceHarnessInit {
   readonly aheadMs?: number;
   /** Intercepts a request. The mock responds only if this returns false. `count` starts at 1. */
-  readonly instead?: (response: ServerResponse, count: number, asked: Asked) => unknown;
+  readonly instead?: (response: ServerResponse, count: number, asked: RecordedSourceRequest) => unknown;
 }
 
 /** Starts a mock source. Retry delays elapse immediately, and the deadline expires when `endTime` is called. */
-export async function openSourceLab(name: string, { aheadMs = 0, instead = () => false }: LabInit = {}) {
+export async function openSourceHarness(name: string, { aheadMs = 0, instead = () => false }: SourceHarnessInit = {}) {
   const atS = (T0_MS + SAMPLE_MS + aheadMs) / 1000;
-  const asked: Asked[] = [];
+  const asked: RecordedSourceRequest[] = [];
   const server = createServer(async (request, response) => {
     const one = { url: new URL(request.url!, origin), headers: request.headers, body: await text(request) };
     response.setHeader('date', new Date(NOW_MS + aheadMs).toUTCString());

@@ -2,22 +2,24 @@
 
 import { openSsl } from '../../node/media/openssl.ts';
 import { type MasterKey, SrtpReceiver, SrtpSender } from '../../node/wire/srtp.ts';
-import { type CipherMaker, portableCipher, SUITES, type Suite } from '../../node/wire/srtp-cipher.ts';
+import { type CipherFactory, portableCipher, SRTP_SUITES, type SrtpSuite } from '../../node/wire/srtp-cipher.ts';
 
 /** The master key and salt from RFC 3711, B.3. */
 export const keyAndSalt = Buffer.from('e1f97a0d3e018be0d64fa32c06de41390ec675ad498afeebb6960b3aabe6', 'hex');
 
-function cipherOf(who: string, suite: Suite, maker: CipherMaker) {
-  return { name: `${suite} by ${who}`, key: { suite, keyAndSalt: keyAndSalt.subarray(0, 16 + SUITES[suite].saltBytes) }, maker };
+function cipherOf(who: string, suite: SrtpSuite, maker: CipherFactory) {
+  return { name: `${suite} by ${who}`, key: { suite, keyAndSalt: keyAndSalt.subarray(0, 16 + SRTP_SUITES[suite].saltBytes) }, maker };
 }
 
 const library = openSsl();
 export const ciphers = [
   cipherOf('node:crypto', 'AES_CM_128_HMAC_SHA1_80', portableCipher),
-  ...(typeof library === 'string' ? [] : (Object.keys(SUITES) as Suite[]).map((suite) => cipherOf('OpenSSL', suite, library.cipher))),
+  ...(typeof library === 'string'
+    ? []
+    : (Object.keys(SRTP_SUITES) as SrtpSuite[]).map((suite) => cipherOf('OpenSSL', suite, library.cipher))),
 ];
 
-export function createSrtpSender(key: MasterKey, maker?: CipherMaker) {
+export function createSrtpSender(key: MasterKey, maker?: CipherFactory) {
   const sender = new SrtpSender(key, maker);
   const copying = (how: keyof SrtpSender) => (packet: Uint8Array) => {
     const bytes = Buffer.concat([packet], packet.length + 20);
@@ -26,7 +28,7 @@ export function createSrtpSender(key: MasterKey, maker?: CipherMaker) {
   return { protect: copying('protect'), protectRtcp: copying('protectRtcp') };
 }
 
-export function createSrtpReceiver(key: MasterKey, maker?: CipherMaker) {
+export function createSrtpReceiver(key: MasterKey, maker?: CipherFactory) {
   const receiver = new SrtpReceiver(key, maker);
   const copying = (how: keyof SrtpReceiver) => (packet: Uint8Array) => {
     const bytes = Buffer.from(packet);

@@ -1,11 +1,11 @@
 // An in-memory packet network for driving the packet engine deterministically. Tests inject packets, advance the time
 // and count what is sent.
 
-import type { PacketNetwork, PacketSink, TurnPart } from '../../node/media/packet-batch.ts';
+import type { NetworkTask, PacketNetwork, PacketSink } from '../../node/media/packet-batch.ts';
 import type { NetAddress } from '../../node/media/udp.ts';
 import { createAddressTable } from '../../node/media/udp-addresses.ts';
 
-export interface StillNetwork extends PacketNetwork {
+export interface ManualNetwork extends PacketNetwork {
   /** Delivers a packet from `from` to the socket with this local port. */
   readonly receive: (localPort: number, bytes: Uint8Array, from: NetAddress, atMs: number) => void;
   readonly pass: (nowMs: number) => void;
@@ -17,11 +17,11 @@ const PACKET_BYTES_MAX = 2_048;
 /** Offset of the packet in the buffer. It is nonzero to expose code that reads from offset 0. */
 const OFFSET = 64;
 
-export function createStillNetwork(): StillNetwork {
+export function createManualNetwork(): ManualNetwork {
   const addresses = createAddressTable();
   const received = new Uint8Array(OFFSET + PACKET_BYTES_MAX);
   const tags = new Map<number, number>();
-  const parts = new Set<TurnPart>();
+  const parts = new Set<NetworkTask>();
   let sink: PacketSink | null = null;
   let nextPort = 10_000;
   let sentCount = 0;
@@ -53,12 +53,12 @@ export function createStillNetwork(): StillNetwork {
       for (const [index, payload] of payloads.entries()) bytes.set(payload, offsets[index]);
       return { bytes, offsets, addressLow: new Int32Array(payloads.length), addressHigh: new Int32Array(payloads.length) };
     },
-    joinTurns(part) {
+    addTask(part) {
       parts.add(part);
       return () => void parts.delete(part);
     },
     wake() {},
-    turn() {},
+    runPass() {},
     close() {},
     receive(localPort, bytes, from, atMs) {
       const fits = bytes.length <= PACKET_BYTES_MAX;

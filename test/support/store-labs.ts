@@ -10,16 +10,16 @@ import { buildApp } from 'fauxqs';
 import { createDirStore } from '../../node/adapters/dir-store.ts';
 import { createS3Store, type S3StoreInit } from '../../node/adapters/s3-store.ts';
 import type { ArtifactStore } from '../../node/artifacts/store.ts';
-import { type SwiftKit, startSwift } from './swift-kit.ts';
+import { type SwiftServer, startSwift } from './swift-kit.ts';
 
-export interface StoreLab {
+export interface StoreHarness {
   /** Scratch folder for the test. */
   readonly folder: string;
   open(): ArtifactStore;
   close(): Promise<void>;
 }
 
-export interface S3Lab extends StoreLab {
+export interface S3Harness extends StoreHarness {
   readonly url: string;
   /** Opens a store with overridden environment variables and settings. */
   openWith(environment: Readonly<Record<string, string>>, changes?: Partial<S3StoreInit>): ArtifactStore;
@@ -33,7 +33,7 @@ export interface S3Lab extends StoreLab {
 /** The minimum part size of S3, so that small files have several parts. */
 export const PART_BYTES = 5 * 1024 * 1024;
 
-export async function openDirLab(): Promise<StoreLab> {
+export async function openDirHarness(): Promise<StoreHarness> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-store-'));
   return {
     folder,
@@ -58,7 +58,7 @@ async function startFauxqs(): Promise<Server> {
 
 let bucketCount = 0;
 
-async function openS3Lab(server: Server, canListParts: boolean): Promise<S3Lab> {
+async function openS3Harness(server: Server, canListParts: boolean): Promise<S3Harness> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-store-'));
   const bucket = `artifacts-${++bucketCount}`;
   const { url, accessKeyId, secretAccessKey } = server;
@@ -71,7 +71,7 @@ async function openS3Lab(server: Server, canListParts: boolean): Promise<S3Lab> 
     AWS_SECRET_ACCESS_KEY: secretAccessKey,
     AWS_REGION: 'us-east-1',
   };
-  const openWith: S3Lab['openWith'] = (changed, changes = {}) => {
+  const openWith: S3Harness['openWith'] = (changed, changes = {}) => {
     const environment: Readonly<Record<string, string>> = { ...good, ...changed };
     const store = createS3Store({
       bucket,
@@ -101,15 +101,15 @@ async function openS3Lab(server: Server, canListParts: boolean): Promise<S3Lab> 
   };
 }
 
-export const openFauxqsLab = async (): Promise<S3Lab> => openS3Lab(await startFauxqs(), false);
+export const openFauxqsHarness = async (): Promise<S3Harness> => openS3Harness(await startFauxqs(), false);
 
-let swift: Promise<SwiftKit> | null = null;
+let swift: Promise<SwiftServer> | null = null;
 
 /** Opens a new bucket on the Swift instance shared by the test file, which takes seconds to start. `closeSwift` stops it. */
-export async function openSwiftLab(): Promise<S3Lab> {
+export async function openSwiftHarness(): Promise<S3Harness> {
   swift ??= startSwift();
   const { url, accessKeyId, secretAccessKey } = await swift;
-  return openS3Lab({ url, accessKeyId, secretAccessKey, close: () => Promise.resolve() }, true);
+  return openS3Harness({ url, accessKeyId, secretAccessKey, close: () => Promise.resolve() }, true);
 }
 
 export async function closeSwift(): Promise<void> {

@@ -4,8 +4,8 @@
 
 import { createHash } from 'node:crypto';
 import { DEFAULT_TIMING, type NodeConfig } from '../../node/core/config.ts';
-import type { Effects, NodeEvent, Start } from '../../node/core/events.ts';
-import type { Entry, EntryDraft, Manifest, NodeId, NodeRole, SignedOrder } from '../../node/core/messages.ts';
+import type { Effects, NodeEvent, StartEffect } from '../../node/core/events.ts';
+import type { Entry, EntryDraft, Manifest, NodeId, NodeRole, SignedCommand } from '../../node/core/messages.ts';
 import { createNode, step } from '../../node/core/node.ts';
 import type { NodeState } from '../../node/core/state.ts';
 import type { Plan, Shard } from '../../node/plan/plan-types.ts';
@@ -67,7 +67,7 @@ export const manifestOf = (over: Partial<Manifest> = {}): Manifest => ({
   ...over,
 });
 
-export const signedForTests = (order: SignedOrder['order']): SignedOrder => ({ order, signature: new Uint8Array([1]) });
+export const signedForTests = (order: SignedCommand['order']): SignedCommand => ({ order, signature: new Uint8Array([1]) });
 
 export interface Story {
   readonly lines: string[];
@@ -97,23 +97,23 @@ export function configOf(self: NodeId, loadNodes: number, over: Partial<NodeConf
     randomSeed: self.length * 31 + self.charCodeAt(1),
   };
   const swarm = { expectNodes: loadNodes, expectWitnesses: 1, timing: DEFAULT_TIMING, incarnation: 1 };
-  return { ...identity, ...swarm, seal: sealForTests, verifyOrder: (order) => order.signature[0] === 1, ...over };
+  return { ...identity, ...swarm, seal: sealForTests, verifyCommand: (order) => order.signature[0] === 1, ...over };
 }
 
 /** Formats a value as compact JSON without quotes. */
-const tell = (value: unknown): string => JSON.stringify(value).replaceAll('"', '');
+const compactJson = (value: unknown): string => JSON.stringify(value).replaceAll('"', '');
 
-function describeStart(start: Start): string | null {
+function describeStart(start: StartEffect): string | null {
   if (start.what === 'grant') return null;
   const claim = 'claim' in start ? ` ${start.claim.shard}.${start.claim.epoch}` : '';
   const claims = start.what === 'prepare' ? ` ${start.claims.map((one) => `${one.shard}.${one.epoch}`).join(' ')}` : '';
-  const judge = start.what === 'judge' ? ` ${start.reason} missing ${tell(start.missing)}` : '';
+  const judge = start.what === 'judge' ? ` ${start.reason} missing ${compactJson(start.missing)}` : '';
   const load = start.what === 'load' ? ` from ${Math.round(start.fromMs)}` : '';
   return `${start.what}${claim}${claims}${load}${judge}`;
 }
 
 /** `unanswered` lists the requests to which the workers never respond. */
-export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswered: readonly Start['what'][] = []): Story {
+export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswered: readonly StartEffect['what'][] = []): Story {
   const queue: { atMs: number; order: number; to: NodeId; event: Local }[] = [];
   const nodes = new Map<NodeId, NodeState>();
   const alive = new Set<NodeId>();
@@ -146,7 +146,7 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
     deliver(id, number);
     return { type: 'window-closed', window: { number, payload: new Uint8Array() } };
   };
-  const answer = (id: NodeId, start: Start): void => {
+  const answer = (id: NodeId, start: StartEffect): void => {
     if (unanswered.includes(start.what)) return;
     if (start.what === 'load-plan') post(10, id, { type: 'plan-loaded', plan });
     if (start.what === 'prepare') post(DELAY_MS.worker, id, { type: 'prepared', claims: start.claims, problem: null });
@@ -183,7 +183,7 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
       say(`stops ${stop.claims.map((claim) => `${claim.shard}.${claim.epoch}`).join(' ')}: ${stop.reason}`);
       post(DELAY_MS.stop, id, { type: 'load-stopped', claims: stop.claims, finished: false });
     }
-    for (const report of effects.report) say(tell(report));
+    for (const report of effects.report) say(compactJson(report));
     if (effects.exit === null) return;
     say(`exits ${effects.exit.exit}: ${effects.exit.message}`);
     alive.delete(id);

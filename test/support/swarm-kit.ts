@@ -5,7 +5,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { askControl, socketPathOf } from '../../node/runtime/control.ts';
+import { sendControlRequest, socketPathOf } from '../../node/runtime/control.ts';
 import type { StatusView } from '../../node/runtime/node-status.ts';
 import { startTarget, type Target } from '../../tools/target/target.ts';
 import { builtProgram, linkProgram } from './shared-build.ts';
@@ -14,7 +14,7 @@ import { until } from './until.ts';
 /** Timeout for operations that take seconds on an idle machine. */
 export const PATIENCE_MS = 90_000;
 
-export interface Ran {
+export interface StartedCommand {
   readonly child: ChildProcess;
   readonly pid: number;
   out(): string;
@@ -22,7 +22,7 @@ export interface Ran {
   readonly ended: Promise<number>;
 }
 
-export interface SwarmKit {
+export interface SwarmHarness {
   readonly folder: string;
   /** Folder of the built program. It is shared between tests unless `hasOwnProgram` is set. */
   readonly dist: string;
@@ -30,9 +30,9 @@ export interface SwarmKit {
   /** Additional environment variables for commands started afterward. */
   readonly environment: Record<string, string>;
   /** Starts a command in the harness folder. */
-  start(...args: string[]): Ran;
+  start(...args: string[]): StartedCommand;
   /** Starts a command and waits for it to exit. */
-  run(...args: string[]): Promise<Ran & { readonly code: number }>;
+  run(...args: string[]): Promise<StartedCommand & { readonly code: number }>;
   /** Writes a scenario that ramps up for `rampS` and holds for `holdS`, and returns its path. */
   scenario(name: string, parts: ScenarioParts): string;
   /** Returns the newest run folder. */
@@ -110,14 +110,14 @@ function processesWith(mark: string): string[] {
 }
 
 /** With `hasOwnProgram`, the harness uses a copy of the program that the test may modify. */
-export async function createSwarmKit({ hasOwnProgram = false } = {}): Promise<SwarmKit> {
+export async function createSwarmHarness({ hasOwnProgram = false } = {}): Promise<SwarmHarness> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-kit-'));
   const bundle = hasOwnProgram ? join(folder, 'dist', 'quilt-swarm.mjs') : await builtProgram();
   const dist = dirname(bundle);
   if (hasOwnProgram) await linkProgram(dist, { hasPage: true });
   const target = await startTarget({});
   const children: ChildProcess[] = [];
-  const kit: SwarmKit = {
+  const kit: SwarmHarness = {
     folder,
     dist,
     target,
@@ -146,7 +146,7 @@ export async function createSwarmKit({ hasOwnProgram = false } = {}): Promise<Sw
       return join(folder, 'runs', names.sort().at(-1) ?? '');
     },
     async status(dataFolder, merged = false) {
-      const answer = await askControl(socketPathOf(dataFolder), { ask: 'status', direct: !merged });
+      const answer = await sendControlRequest(socketPathOf(dataFolder), { ask: 'status', direct: !merged });
       return answer.ok && answer.value.ok ? (answer.value.value as StatusView) : null;
     },
     async untilStatus(dataFolder, what, holds, merged) {

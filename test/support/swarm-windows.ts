@@ -6,9 +6,9 @@ import { seriesOfPair } from '../../node/report/pairs.ts';
 import { meetingRows, SESSION_ROW } from '../../node/report/session-rows.ts';
 import type { Series, Window } from '../../node/report/stats-types.ts';
 import { encodeWindow } from '../../node/report/window-codec.ts';
-import { makeWindow, type WindowSketch } from './windows.ts';
+import { makeWindow, type WindowSpec } from './windows.ts';
 
-export const MERGE_ALL: MergeRules = { placeOf: () => 'here', isSettled: () => true, t0SwarmMs: 0 };
+export const MERGE_ALL: MergeRules = { locationOf: () => 'here', isSettled: () => true, t0SwarmMs: 0 };
 
 export const framed = (node: string, window: Window): NodeWindow => ({
   node,
@@ -16,7 +16,7 @@ export const framed = (node: string, window: Window): NodeWindow => ({
 });
 
 /** `variant` selects the values of the rows that a sketch cannot describe. */
-export function fullWindow(sketch: WindowSketch, variant: number): Window {
+export function fullWindow(sketch: WindowSpec, variant: number): Window {
   const window = makeWindow(sketch);
   const tags = { group: 'viewers' };
   const level = { kind: 'gauge', last: variant, min: 0, max: variant + 1 } as const;

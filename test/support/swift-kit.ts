@@ -6,12 +6,12 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Need, needFor } from './parts.ts';
+import { needFor, type Prerequisite } from './parts.ts';
 import { freePort } from './peers/ports.ts';
 import { declarePrograms } from './program-gate.ts';
 import { until } from './until.ts';
 
-export interface SwiftKit {
+export interface SwiftServer {
   readonly url: string;
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
@@ -26,7 +26,7 @@ const PROGRAMS = ['setpriv', 'swift-proxy-server', ...SERVERS.map((name) => `swi
 const PACKAGES = 'swift-proxy swift-account swift-container swift-object memcached';
 
 /** Swift tests run only with `npm run test:swift`, because they take as long as both other stores together. */
-export function needSwift(): Need {
+export function needSwift(): Prerequisite {
   if (process.env.QUILT_TEST_SWIFT === undefined) return needFor('run with npm run test:swift');
   const missing = declarePrograms(...PROGRAMS);
   if (!existsSync('/etc/swift/swift.conf')) missing.push('/etc/swift/swift.conf');
@@ -88,7 +88,7 @@ function proxyConfig(folder: string, port: number, memcachePort: number): string
   return `${head}${pipeline}[app:proxy-server]\nuse = egg:swift#proxy\naccount_autocreate = true\n${filters.join('')}`;
 }
 
-export async function startSwift(): Promise<SwiftKit> {
+export async function startSwift(): Promise<SwiftServer> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-swift-'));
   mkdirSync(join(folder, 'disks', 'sdb1'), { recursive: true });
   const started: ChildProcess[] = [];

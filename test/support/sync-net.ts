@@ -1,12 +1,12 @@
 // A few nodes that only exchange logs by anti-entropy (sync.ts), without elections, runs or gossip. The test chooses
 // which messages are lost. Time advances in 10 ms steps, and a message arrives in the step after it is sent.
 
-import { receive } from '../../node/core/append.ts';
+import { receiveEntries } from '../../node/core/append.ts';
 import { noEffects } from '../../node/core/events.ts';
 import type { Entry, Message, NodeId } from '../../node/core/messages.ts';
 import { createNode } from '../../node/core/node.ts';
 import type { NodeState } from '../../node/core/state.ts';
-import { askMore, onSyncMessage, peerUp, syncTick } from '../../node/core/sync.ts';
+import { onSyncMessage, peerUp, requestMore, syncTick } from '../../node/core/sync.ts';
 import { configOf } from './story.ts';
 
 const STEP_MS = 10;
@@ -63,11 +63,11 @@ export function createSyncNet(logs: Readonly<Record<NodeId, readonly Entry[]>>, 
     act(to, (state, effects) => {
       if (message.type === 'have' || message.type === 'want') return onSyncMessage(state, effects, from, message);
       if (message.type !== 'entries') return;
-      askMore(state, effects, from, receive(state, effects, message.entries, from), message.entries.length);
+      requestMore(state, effects, from, receiveEntries(state, effects, message.entries, from), message.entries.length);
     });
   for (const [node, entries] of Object.entries(logs)) {
     const state = createNode(configOf(node, 3), 0);
-    receive(state, noEffects(), entries, null);
+    receiveEntries(state, noEffects(), entries, null);
     states.set(node, state);
   }
   for (const node of states.keys()) for (const other of reach(node)) meet(node, other);

@@ -2,27 +2,27 @@
 // can wait for them.
 
 import { wallNowMs } from '../../node/adapters/clock.ts';
-import type { ChannelKind, LocalMedia } from '../../node/h323/control/types.ts';
+import type { ChannelKind, H323LocalMedia } from '../../node/h323/control/types.ts';
 import { createH323Stack } from '../../node/h323/stack.ts';
 import type {
-  Address,
-  CallEvent,
+  H323Address,
   H323Call,
+  H323CallEvent,
+  H323Procedures,
+  H323RegisterInit,
   H323StackInit,
-  Procedures,
-  RegisterInit,
-  Terminal,
-  TerminalInit,
+  H323Terminal,
+  H323TerminalInit,
 } from '../../node/h323/types.ts';
 import { createUdpNetwork } from '../../node/media/udp-network.ts';
 import { createTimers } from '../../node/worker/timers.ts';
-import { drawAt, STREAMS } from '../../tools/target/chance.ts';
+import { drawAt, RANDOM_STREAMS } from '../../tools/target/chance.ts';
 import { until } from './until.ts';
 
 export const HOST = '127.0.0.1';
-export const SLOW: Procedures = { isFastConnect: false, isTunnelling: false, isEarlyH245: false };
-export const TUNNELLED: Procedures = { ...SLOW, isTunnelling: true };
-export const FAST: Procedures = { isFastConnect: true, isTunnelling: true, isEarlyH245: true };
+export const SLOW: H323Procedures = { isFastConnect: false, isTunnelling: false, isEarlyH245: false };
+export const TUNNELLED: H323Procedures = { ...SLOW, isTunnelling: true };
+export const FAST: H323Procedures = { isFastConnect: true, isTunnelling: true, isEarlyH245: true };
 
 /** Differs from the target's seed. */
 const SEED = 2;
@@ -40,7 +40,7 @@ export const realTimers = () => createTimers({ nowMs, onFired() {}, onFault });
 export const udpNetwork = () => createUdpNetwork({ nowMs, kind: 'dgram' });
 
 /** Puts all media kinds on the same port, as a worker does. */
-export function mediaAt(port: number, audio = 'PCMU', video?: string): LocalMedia {
+export function mediaAt(port: number, audio = 'PCMU', video?: string): H323LocalMedia {
   const place = { rtp: { host: HOST, port }, rtcp: { host: HOST, port: port + 1 } };
   const picture = video === undefined ? null : { ...place, codecs: [video], bitsPerSecond: 384_000 };
   return {
@@ -51,13 +51,13 @@ export function mediaAt(port: number, audio = 'PCMU', video?: string): LocalMedi
   };
 }
 
-export async function openTerminal(init: Partial<TerminalInit>, parts: Partial<H323StackInit> = {}) {
+export async function openTerminal(init: Partial<H323TerminalInit>, parts: Partial<H323StackInit> = {}) {
   const clock = realTimers();
   const network = parts.network ?? udpNetwork();
   const stack = createH323Stack({
     clock,
     wallMs: wallNowMs,
-    random: () => drawAt(SEED, STREAMS.h323Stack, draws++),
+    random: () => drawAt(SEED, RANDOM_STREAMS.h323Stack, draws++),
     network,
     host: HOST,
     product: 'test',
@@ -81,12 +81,12 @@ export async function openTerminal(init: Partial<TerminalInit>, parts: Partial<H
   return { stack, terminal, close };
 }
 
-export function register(terminal: Terminal, gatekeeper: Address, auth: RegisterInit['auth'] = null) {
+export function register(terminal: H323Terminal, gatekeeper: H323Address, auth: H323RegisterInit['auth'] = null) {
   return terminal.register({ gatekeeper, gatekeeperId: null, isDiscovering: true, timeToLiveS: 300, auth, dueMs: nowMs(), onEvent() {} });
 }
 
-export function watch(call: H323Call, events: readonly CallEvent[]) {
-  const find = (kind: CallEvent['kind']) => events.find((event) => event.kind === kind);
+export function watch(call: H323Call, events: readonly H323CallEvent[]) {
+  const find = (kind: H323CallEvent['kind']) => events.find((event) => event.kind === kind);
   const channelNow = (kind: ChannelKind, direction: string) =>
     call.channels().find((each) => each.kind === kind && each.direction === direction);
   async function waitFor<Found>(what: string, look: () => Found | undefined): Promise<Found> {
@@ -98,7 +98,7 @@ export function watch(call: H323Call, events: readonly CallEvent[]) {
   return {
     call,
     channelNow,
-    event: (kind: CallEvent['kind']) => waitFor(kind, () => find(kind)),
+    event: (kind: H323CallEvent['kind']) => waitFor(kind, () => find(kind)),
     response: (request: string) => waitFor(request, () => events.find((event) => event.kind === 'response' && event.request === request)),
     channel: (kind: ChannelKind, direction: 'send' | 'receive') => waitFor(`${kind} to ${direction}`, () => channelNow(kind, direction)),
   };
@@ -106,8 +106,8 @@ export function watch(call: H323Call, events: readonly CallEvent[]) {
 
 export type Watched = ReturnType<typeof watch>;
 
-export function dial(terminal: Terminal, text: string, address: Address | null, media: LocalMedia): Watched {
-  const events: CallEvent[] = [];
+export function dial(terminal: H323Terminal, text: string, address: H323Address | null, media: H323LocalMedia): Watched {
+  const events: H323CallEvent[] = [];
   const to = [{ kind: /^\d+$/.test(text) ? 'digits' : 'name', text } as const];
   return watch(terminal.call({ to, address, media, bitsPerSecond: 64_000, onEvent: (event) => events.push(event) }), events);
 }

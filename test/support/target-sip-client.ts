@@ -4,35 +4,35 @@
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { type Parts, type Received, readMessage, requestText, sdpText, tagOf, withSdp } from './target-sip-messages.ts';
+import { type ReceivedSipMessage, readMessage, requestText, type SipRequestParts, sdpText, tagOf, withSdp } from './target-sip-messages.ts';
 import { until } from './until.ts';
 
 export interface SipClient {
   readonly transport: 'UDP' | 'TCP';
   /** The local address, as used in Via and Contact. */
   readonly local: string;
-  readonly received: Received[];
+  readonly received: ReceivedSipMessage[];
   send(bytes: string | Uint8Array): void;
-  request(method: string, parts: Parts): void;
+  request(method: string, parts: SipRequestParts): void;
   /** Waits for the first matching message. */
-  next(what: string, isIt: (message: Received) => boolean): Promise<Received>;
-  status(status: number, method: string, callId: string): Promise<Received>;
+  next(what: string, matches: (message: ReceivedSipMessage) => boolean): Promise<ReceivedSipMessage>;
+  status(status: number, method: string, callId: string): Promise<ReceivedSipMessage>;
   isClosed(): boolean;
   close(): void;
 }
 
 const stateOf = (transport: 'UDP' | 'TCP', local: string, send: SipClient['send']) => {
-  const received: Received[] = [];
-  async function next(what: string, isIt: (message: Received) => boolean): Promise<Received> {
-    await until(`${what} arrives`, () => received.some(isIt));
-    return received.find(isIt)!;
+  const received: ReceivedSipMessage[] = [];
+  async function next(what: string, matches: (message: ReceivedSipMessage) => boolean): Promise<ReceivedSipMessage> {
+    await until(`${what} arrives`, () => received.some(matches));
+    return received.find(matches)!;
   }
   return {
     transport,
     local,
     received,
     send,
-    request: (method: string, parts: Parts) => send(requestText(method, { via: local, transport, ...parts })),
+    request: (method: string, parts: SipRequestParts) => send(requestText(method, { via: local, transport, ...parts })),
     next,
     status: (status: number, method: string, callId: string) =>
       next(
@@ -95,7 +95,7 @@ export async function mediaSocket(): Promise<MediaSocket> {
 }
 
 /** Establishes a call. `mediaPort` is the bridge's RTP port. */
-export async function callIn(
+export async function establishSipCall(
   client: SipClient,
   uri: string,
   callId: string,

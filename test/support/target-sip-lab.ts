@@ -3,17 +3,17 @@
 
 import type { NetAddress, UdpNetwork, UdpSocketInit } from '../../node/media/udp.ts';
 import { parseSip } from '../../node/wire/sip/parse.ts';
-import { createMedia } from '../../tools/target/calls/media.ts';
-import type { Clock } from '../../tools/target/clock.ts';
-import { createMeeting, type Meeting } from '../../tools/target/meetings.ts';
+import { createMediaHub } from '../../tools/target/calls/media.ts';
+import type { TargetClock } from '../../tools/target/clock.ts';
+import { createMeeting, type TargetMeeting } from '../../tools/target/meetings.ts';
 import { checkOptions, type TargetOptions } from '../../tools/target/options.ts';
-import { createService, meetingUri, type Service } from '../../tools/target/service.ts';
+import { createTargetService, meetingUri, type TargetService } from '../../tools/target/service.ts';
 import { receiveMessage } from '../../tools/target/sip/agent.ts';
-import { type Bridge, createBridge } from '../../tools/target/sip/bridge.ts';
-import type { Flow } from '../../tools/target/sip/flow.ts';
-import { type Parts, type Received, readMessage, requestText } from './target-sip-messages.ts';
+import { createSipBridge, type SipBridge } from '../../tools/target/sip/bridge.ts';
+import type { BridgeFlow } from '../../tools/target/sip/flow.ts';
+import { type ReceivedSipMessage, readMessage, requestText, type SipRequestParts } from './target-sip-messages.ts';
 
-export interface LabClock extends Clock {
+export interface TargetTestClock extends TargetClock {
   /** Advances time and runs the due timers in order, letting promises settle after each. */
   advance(ms: number): Promise<void>;
   timers(): number;
@@ -23,7 +23,7 @@ const settle = async (): Promise<void> => {
   for (let turn = 0; turn < 20; turn += 1) await Promise.resolve();
 };
 
-export function createLabClock(): LabClock {
+export function createTargetTestClock(): TargetTestClock {
   let nowMs = 1_000;
   let timers: { atMs: number; action: () => void }[] = [];
   const after = (delayMs: number, action: () => void): (() => void) => {
@@ -78,13 +78,13 @@ export interface Datagram {
   bytes: Uint8Array;
 }
 
-export interface LabNetwork extends UdpNetwork {
+export interface TargetTestNetwork extends UdpNetwork {
   sent: Datagram[];
   openPorts(): number[];
   deliver(bytes: Uint8Array, from: NetAddress, toPort: number): void;
 }
 
-export function createLabNetwork(): LabNetwork {
+export function createTargetTestNetwork(): TargetTestNetwork {
   const addresses: NetAddress[] = [];
   const sockets = new Map<number, UdpSocketInit>();
   const sent: Datagram[] = [];
@@ -114,30 +114,30 @@ export function createLabNetwork(): LabNetwork {
   };
 }
 
-export interface Lab {
-  service: Service;
-  bridge: Bridge;
-  clock: LabClock;
-  network: LabNetwork;
-  meeting: Meeting;
+export interface TargetSipHarness {
+  service: TargetService;
+  bridge: SipBridge;
+  clock: TargetTestClock;
+  network: TargetTestNetwork;
+  meeting: TargetMeeting;
   uri: string;
   /** All messages sent to the caller, in order. */
-  sent: Received[];
-  flow: Flow;
+  sent: ReceivedSipMessage[];
+  flow: BridgeFlow;
   receive(text: string): Promise<void>;
-  request(method: string, parts: Omit<Parts, 'uri'> & { uri?: string }): Promise<void>;
-  last(): Received;
+  request(method: string, parts: Omit<SipRequestParts, 'uri'> & { uri?: string }): Promise<void>;
+  last(): ReceivedSipMessage;
   close(): void;
 }
 
-export function createLab(options: Partial<TargetOptions> = {}, transport: 'UDP' | 'TCP' = 'UDP'): Lab {
+export function createTargetSipHarness(options: Partial<TargetOptions> = {}, transport: 'UDP' | 'TCP' = 'UDP'): TargetSipHarness {
   const checked = checkOptions({ sipAnswerDelayMs: 0, ...options });
   if (!checked.ok) throw new Error(checked.errors.join('; '));
-  const clock = createLabClock();
-  const network = createLabNetwork();
-  const service = createService(checked.value, clock);
-  const sent: Received[] = [];
-  const flow: Flow = {
+  const clock = createTargetTestClock();
+  const network = createTargetTestNetwork();
+  const service = createTargetService(checked.value, clock);
+  const sent: ReceivedSipMessage[] = [];
+  const flow: BridgeFlow = {
     transport,
     host: '192.0.2.9',
     port: 5060,
@@ -145,8 +145,8 @@ export function createLab(options: Partial<TargetOptions> = {}, transport: 'UDP'
     localPort: 5070,
     send: (bytes) => sent.push(readMessage(Buffer.from(bytes).toString('utf8'))) > 0,
   };
-  const media = createMedia(service, network, '127.0.0.1');
-  const bridge = createBridge({ service, flows: { udpTo: () => flow }, media });
+  const media = createMediaHub(service, network, '127.0.0.1');
+  const bridge = createSipBridge({ service, flows: { udpTo: () => flow }, media });
   service.ports.sip = 5070;
   const created = createMeeting(service.meetings, service.options, 'lab');
   if (!created.ok) throw new Error(created.refusal);
@@ -177,11 +177,16 @@ export function createLab(options: Partial<TargetOptions> = {}, transport: 'UDP'
 }
 
 /** Establishes a call that is answered and, by default, acknowledged. Returns the target's To tag. */
-export async function answered(lab: Lab, callId: string, parts: Pick<Parts, 'headers' | 'body'>, isAcknowledged = true): Promise<string> {
-  await lab.request('INVITE', { callId, ...parts });
-  const ok = lab.last();
+export async function establishCall(
+  harness: TargetSipHarness,
+  callId: string,
+  parts: Pick<SipRequestParts, 'headers' | 'body'>,
+  isAcknowledged = true,
+): Promise<string> {
+  await harness.request('INVITE', { callId, ...parts });
+  const ok = harness.last();
   if (ok.status !== 200) throw new Error(`not answered: ${ok.start}`);
   const toTag = /;tag=([^;]+)/.exec(ok.headers.get('to')?.[0] ?? '')?.[1] ?? '';
-  if (isAcknowledged) await lab.request('ACK', { callId, toTag });
+  if (isAcknowledged) await harness.request('ACK', { callId, toTag });
   return toTag;
 }

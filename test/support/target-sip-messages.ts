@@ -1,7 +1,7 @@
 // Builds and parses SIP, SDP and RTP for tests of the embedded target, independently of the product's parsers,
 // serializers and user agents.
 
-export interface Received {
+export interface ReceivedSipMessage {
   /** Status of a response, 0 for a request. */
   status: number;
   /** Method of a request, or the CSeq method of a response. */
@@ -13,7 +13,7 @@ export interface Received {
 }
 
 /** Parses one complete message. */
-export function readMessage(text: string): Received {
+export function readMessage(text: string): ReceivedSipMessage {
   const [head = '', ...rest] = text.split('\r\n\r\n');
   const [start = '', ...lines] = head.split('\r\n');
   const headers = new Map<string, string[]>();
@@ -27,10 +27,10 @@ export function readMessage(text: string): Received {
   return { status, method, start, headers, body: rest.join('\r\n\r\n'), text };
 }
 
-export const header = (message: Received, name: string): string => message.headers.get(name)?.[0] ?? '';
-export const tagOf = (message: Received, name: string): string => /;tag=([^;]+)/.exec(header(message, name))?.[1] ?? '';
+export const header = (message: ReceivedSipMessage, name: string): string => message.headers.get(name)?.[0] ?? '';
+export const tagOf = (message: ReceivedSipMessage, name: string): string => /;tag=([^;]+)/.exec(header(message, name))?.[1] ?? '';
 
-export interface Parts {
+export interface SipRequestParts {
   uri: string;
   callId: string;
   cseq?: number;
@@ -47,7 +47,7 @@ export interface Parts {
 }
 
 /** Builds a request with all the headers that RFC 3261, 8.1.1 requires. `headers` are complete header lines. */
-export function requestText(method: string, parts: Parts): string {
+export function requestText(method: string, parts: SipRequestParts): string {
   const { uri, callId, cseq = 1, fromTag = 'me', toTag = '', via = '192.0.2.9:5060', transport = 'UDP', headers = [], body = '' } = parts;
   const branch = parts.branch ?? `z9hG4bK-${callId}-${cseq}-${method === 'CANCEL' ? 'INVITE' : method}`;
   const lines = [
@@ -98,7 +98,7 @@ export function sdpText({
   return `${lines.join('\r\n')}\r\n`;
 }
 
-export const withSdp = (sdp: string, ...headers: string[]): Pick<Parts, 'headers' | 'body'> => ({
+export const withSdp = (sdp: string, ...headers: string[]): Pick<SipRequestParts, 'headers' | 'body'> => ({
   headers: ['Contact: <sip:caller@192.0.2.9:5060>', 'Content-Type: application/sdp', ...headers],
   body: sdp,
 });
@@ -130,7 +130,7 @@ export function rtp({
 }
 
 /** Builds the three packets of one DTMF event (RFC 4733, 2.3). */
-export function keyPackets(digit: string, sequence: number, timestamp: number): Buffer[] {
+export function dtmfPackets(digit: string, sequence: number, timestamp: number): Buffer[] {
   const event = '0123456789*#ABCD'.indexOf(digit);
   return [0, 1, 2].map((step) => {
     const payload = Uint8Array.of(event, step === 2 ? 0x8a : 0x0a, 0, (160 * (step + 1)) & 0xff);

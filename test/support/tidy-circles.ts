@@ -6,7 +6,7 @@ import type { SourceFile } from './tidy-rules.ts';
 import { importsOf, maskSource } from './tidy-source.ts';
 
 /** Returns the sorted paths of each component that has more than one file. */
-export function circles(files: readonly SourceFile[]): string[][] {
+export function importCycles(files: readonly SourceFile[]): string[][] {
   const importedBy = new Map(
     files.map(({ path, text }) => {
       const specifiers = importsOf(text, maskSource(text)).map(({ specifier }) => specifier);

@@ -18,7 +18,7 @@ export function createTinyTerminal(): TinyTerminal {
     lines[row] = lines[row]!.padEnd(column).slice(0, column) + character + lines[row]!.slice(column + 1);
     column += 1;
   };
-  const obey = (sequence: string, argument: string, final: string): void => {
+  const applySequence = (sequence: string, argument: string, final: string): void => {
     if (final === 'A') row = Math.max(0, row - Number(argument || 1));
     else if (final === 'K') lines[row] = lines[row]!.slice(0, column);
     else if (final === 'J') {
@@ -31,7 +31,7 @@ export function createTinyTerminal(): TinyTerminal {
   return {
     write(text) {
       for (const [part, argument, final] of text.matchAll(/\u001b\[([0-9;?]*)([A-Za-z])|[\s\S]/gu)) {
-        if (final !== undefined) obey(part, argument ?? '', final);
+        if (final !== undefined) applySequence(part, argument ?? '', final);
         else if (part === '\n') {
           row += 1;
           column = 0;

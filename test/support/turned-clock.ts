@@ -4,11 +4,11 @@
 import type { Clock, TimerEntry } from '../../node/base/clock.ts';
 
 /** Maximum length of a promise chain that settles between timers. */
-const TURNS = 30;
+const MICROTASK_TURNS = 30;
 
-export class TurnedClock implements Clock {
+export class ManualClock implements Clock {
   #nowMs: number;
-  #orders = 0;
+  #nextOrder = 0;
   #entries: TimerEntry[] = [];
 
   constructor(nowMs: number) {
@@ -18,7 +18,7 @@ export class TurnedClock implements Clock {
   readonly nowMs = (): number => this.#nowMs;
 
   readonly at = (atMs: number, callback: () => void): TimerEntry => {
-    const entry = { atMs, order: this.#orders++, callback };
+    const entry = { atMs, order: this.#nextOrder++, callback };
     this.#entries.push(entry);
     return entry;
   };
@@ -29,10 +29,10 @@ export class TurnedClock implements Clock {
 
   readonly until = (atMs: number): Promise<'due'> => new Promise((resolve) => this.at(atMs, () => resolve('due')));
 
-  async turn(byMs: number): Promise<void> {
+  async advance(byMs: number): Promise<void> {
     const untilMs = this.#nowMs + byMs;
     for (;;) {
-      for (let turn = 0; turn < TURNS; turn++) await Promise.resolve();
+      for (let turn = 0; turn < MICROTASK_TURNS; turn++) await Promise.resolve();
       this.#entries = this.#entries.filter(({ callback }) => callback !== null);
       const [first] = this.#entries
         .filter(({ atMs }) => atMs <= untilMs)

@@ -3,23 +3,23 @@
 // ID so that parallel tests do not collide, and `close` removes everything.
 
 import { execFileSync } from 'node:child_process';
-import { needsOwnNetwork } from './own-network.ts';
-import type { Need } from './parts.ts';
+import { needsNetworkNamespace } from './own-network.ts';
+import type { Prerequisite } from './parts.ts';
 
-export const VENDORS = ['alder', 'birch', 'cedar'] as const;
-export type Vendor = (typeof VENDORS)[number];
+export const TEST_PROVIDERS = ['alder', 'birch', 'cedar'] as const;
+export type TestProvider = (typeof TEST_PROVIDERS)[number];
 
-export interface VendorLab {
+export interface ProviderNetworks {
   /** The router's address, which the instances of every provider can reach. */
   readonly routerAddress: string;
   /** Returns null for the provider behind the NAT. */
-  addressOf(vendor: Vendor): string | null;
+  addressOf(provider: TestProvider): string | null;
   /** Returns the command prefix that runs a command in this provider's network. */
-  inside(vendor: Vendor): readonly string[];
+  inside(provider: TestProvider): readonly string[];
   close(): void;
 }
 
-export const needVendorLab = (): Need => needsOwnNetwork('nft');
+export const needsProviderNetworks = (): Prerequisite => needsNetworkNamespace('nft');
 
 const PREFIX = `q${process.pid}`;
 const ROUTER = '10.91.0.1';
@@ -44,10 +44,10 @@ function connect(from: string, to: string, subnet: string): void {
   ip('-n', to, 'route', 'add', 'default', 'via', `${subnet}.1`);
 }
 
-export function openVendorLab(): VendorLab {
+export function openProviderNetworks(): ProviderNetworks {
   const router = nameOf('r');
   const nat = nameOf('n');
-  const spaces = [router, nat, ...VENDORS.map(nameOf)];
+  const spaces = [router, nat, ...TEST_PROVIDERS.map(nameOf)];
   const close = (): void => {
     for (const space of spaces) {
       try {
@@ -80,8 +80,8 @@ export function openVendorLab(): VendorLab {
   }
   return {
     routerAddress: ROUTER,
-    addressOf: (vendor) => ({ alder: '10.91.1.2', birch: '10.91.2.2', cedar: null })[vendor],
-    inside: (vendor) => ['ip', 'netns', 'exec', nameOf(vendor)],
+    addressOf: (provider) => ({ alder: '10.91.1.2', birch: '10.91.2.2', cedar: null })[provider],
+    inside: (provider) => ['ip', 'netns', 'exec', nameOf(provider)],
     close,
   };
 }

@@ -1,7 +1,7 @@
 // Builds WAV files byte by byte in any format, sample rate and bit depth, with the chunks and sizes that real recorders
 // write.
 
-export interface WavRecipe {
+export interface WavOptions {
   readonly code?: number;
   readonly channels?: number;
   readonly rateHz?: number;
@@ -27,7 +27,7 @@ export function wav({
   data = pcm16([1, -2, 300]),
   before,
   dataSize,
-}: WavRecipe = {}): Uint8Array {
+}: WavOptions = {}): Uint8Array {
   const format = Buffer.alloc(code === 0xfffe ? 40 : 16);
   format.writeUInt16LE(code, 0);
   format.writeUInt16LE(channels, 2);

@@ -6,15 +6,20 @@ import { expect, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
 import type { EndpointType } from '../../node/endpoints/endpoint.ts';
 import { endpointType } from '../../node/endpoints/webrtc/index.ts';
-import { createHarness } from '../compliance/endpoint-harness.ts';
+import { createEndpointHarness } from '../compliance/endpoint-harness.ts';
 import { blocksOf } from './docs.ts';
 import { until } from './until.ts';
 
 const GRACE_MS = 20_000;
 
-export async function startCrowd(behavior: object, count = 1, name = 'people', targets: readonly string[] = []) {
+export async function startParticipants(behavior: object, count = 1, name = 'people', targets: readonly string[] = []) {
   const options = endpointType.options.parse(behavior);
-  const harness = await createHarness(endpointType as EndpointType<unknown>, options, [...endpointType.targets(options), ...targets], name);
+  const harness = await createEndpointHarness(
+    endpointType as EndpointType<unknown>,
+    options,
+    [...endpointType.targets(options), ...targets],
+    name,
+  );
   const running = Array.from({ length: count }, () => harness.run(GRACE_MS));
   const ended = () => Promise.all(running.map((each) => each.ended));
   const leave = (reason: 'leave' | 'now' = 'leave') => {
@@ -25,11 +30,11 @@ export async function startCrowd(behavior: object, count = 1, name = 'people', t
     harness.factory.flush?.();
     return harness.recorded.get(`webrtc_${series}`) ?? [];
   };
-  const troubles = (): string[] => [...harness.failures, ...harness.broken, ...harness.complaints];
+  const errors = (): string[] => [...harness.failures, ...harness.broken, ...harness.violations];
   /** Waits for a condition, and fails on the first error. */
-  const reaches = async (what: string, isReached: () => boolean | Promise<boolean>): Promise<void> => {
-    await until(what, () => troubles().length > 0 || isReached());
-    expect(troubles()).toEqual([]);
+  const waitUntil = async (what: string, isReached: () => boolean | Promise<boolean>): Promise<void> => {
+    await until(what, () => errors().length > 0 || isReached());
+    expect(errors()).toEqual([]);
   };
   onTestFinished(async () => {
     await leave('now');
@@ -41,14 +46,14 @@ export async function startCrowd(behavior: object, count = 1, name = 'people', t
     ended,
     leave,
     values,
-    reaches,
+    waitUntil,
     sum: (series: string) => values(series).reduce((sum, value) => sum + value, 0),
     causes: () => harness.failures.map((failure) => failure.split(': ')[0]),
-    records: (series: string, times = 1) => reaches(`${series} has ${times} values`, () => values(series).length >= times),
-    getsIn: () => reaches('all participants have joined', () => harness.joined() === count),
-    async leavesWell() {
+    waitForSamples: (series: string, times = 1) => waitUntil(`${series} has ${times} values`, () => values(series).length >= times),
+    waitUntilJoined: () => waitUntil('all participants have joined', () => harness.joined() === count),
+    async leaveCleanly() {
       await leave();
-      expect([troubles(), harness.joined()]).toEqual([[], count]);
+      expect([errors(), harness.joined()]).toEqual([[], count]);
     },
   };
 }

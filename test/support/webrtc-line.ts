@@ -3,19 +3,19 @@
 
 import { createRng } from '../../node/base/rng.ts';
 import type { Recorder, Tags } from '../../node/report/stats-types.ts';
-import type { Link, LinkListener, Links } from '../../node/webrtc/link/types.ts';
+import type { LinkListener, WebrtcLink, WebrtcLinks } from '../../node/webrtc/link/types.ts';
 import { PeerConnection } from '../../node/webrtc/peer.ts';
-import { PROFILES } from '../../node/webrtc/profiles.ts';
-import { Schedule } from '../../node/webrtc/schedule.ts';
+import { PUBLISH_PROFILES } from '../../node/webrtc/profiles.ts';
+import { PeerScheduler } from '../../node/webrtc/schedule.ts';
 import { createPeerSeries } from '../../node/webrtc/series.ts';
-import type { PairQuality, Profile } from '../../node/webrtc/types.ts';
-import { TurnedClock } from './turned-clock.ts';
+import type { PairQuality, PublishProfile } from '../../node/webrtc/types.ts';
+import { ManualClock } from './turned-clock.ts';
 
 const STEP_MS = 5;
 const DELAY_MS = 20;
 const QUEUE_MS_MAX = 300;
 
-function createNotebook() {
+function createMetricLog() {
   const values = new Map<string, number[]>();
   const of = (metric: string, tags: Tags = {}): number[] => {
     const key = [metric.replace('webrtc_', ''), ...Object.values(tags)].join(' ');
@@ -32,12 +32,12 @@ function createNotebook() {
   return { recorder, values, of, sum, share: (key: string) => sum(key) / (sum(key) + sum(`not ${key}`)) };
 }
 
-export function createLine(sends: Profile) {
+export function createSimulatedLink(sends: PublishProfile) {
   let nowMs = 1_000_000;
-  const clock = { ...new TurnedClock(0), nowMs: () => nowMs };
-  const schedule = new Schedule(nowMs, () => {});
+  const clock = { ...new ManualClock(0), nowMs: () => nowMs };
+  const schedule = new PeerScheduler(nowMs, () => {});
   const out = new Uint8Array(1_400);
-  let underway: { readonly atMs: number; readonly arrive: () => void }[] = [];
+  let inFlight: { readonly atMs: number; readonly arrive: () => void }[] = [];
   let freeMs = 0;
   /** Applies to RTP from the publisher. An `extraMs` of Infinity drops the packet. */
   const shape = { rateBps: Number.POSITIVE_INFINITY, extraMs: (_packet: Buffer): number => 0, drops: 0 };
@@ -53,25 +53,30 @@ export function createLine(sends: Profile) {
       freeMs = Math.max(freeMs, nowMs) + (length * 8_000) / shape.rateBps;
       atMs = freeMs + DELAY_MS + shape.extraMs(packet);
     }
-    if (Number.isFinite(atMs)) underway.push({ atMs, arrive: () => to[kind](packet, 0, length, atMs) });
+    if (Number.isFinite(atMs)) inFlight.push({ atMs, arrive: () => to[kind](packet, 0, length, atMs) });
   }
 
-  function createSide(name: string, profile: Profile, other: () => LinkListener) {
-    const notebook = createNotebook();
-    const series = createPeerSeries(notebook.recorder);
-    const told = { troubles: [] as string[], failures: [] as string[], pairs: [] as PairQuality[], candidates: [] as (string | null)[] };
-    const links: Links = {
+  function createSide(name: string, profile: PublishProfile, other: () => LinkListener) {
+    const metricLog = createMetricLog();
+    const series = createPeerSeries(metricLog.recorder);
+    const reported = {
+      troubles: [] as string[],
+      failures: [] as string[],
+      pairs: [] as PairQuality[],
+      candidates: [] as (string | null)[],
+    };
+    const links: WebrtcLinks = {
       out,
       fallback: null,
       close() {},
-      async open({ offered, listener }): Promise<Link> {
+      async open({ offered, listener }): Promise<WebrtcLink> {
         queueMicrotask(() => listener.candidate(null));
         const fingerprints = [{ algorithm: 'sha-256', value: 'AA:BB' }];
         return {
           local: { ufrag: name, password: name, fingerprints, setup: offered === null ? 'actpass' : 'active', isLite: false },
           roundTripMs: 2 * DELAY_MS,
           setRemote() {},
-          addCandidate: (line) => void told.candidates.push(line),
+          addCandidate: (line) => void reported.candidates.push(line),
           restart() {},
           sendRtp: (length) => carry('rtp', length, other()),
           sendRtcp: (length) => carry('rtcp', length, other()),
@@ -80,7 +85,7 @@ export function createLine(sends: Profile) {
         };
       },
     };
-    const count = profile === PROFILES.viewer ? 1 : 0;
+    const count = profile === PUBLISH_PROFILES.viewer ? 1 : 0;
     const peer = new PeerConnection(
       {
         name,
@@ -95,16 +100,16 @@ export function createLine(sends: Profile) {
         channels: null,
         timeoutMs: 4_000,
         onConnected() {},
-        onTrouble: (cause) => told.troubles.push(cause),
-        onFailed: ({ cause }) => told.failures.push(cause),
+        onProblem: (cause) => reported.troubles.push(cause),
+        onFailed: ({ cause }) => reported.failures.push(cause),
       },
-      { clock, links, schedule, series, admitTarget() {}, onPair: (pair) => told.pairs.push(pair), onClosed() {} },
+      { clock, links, schedule, series, admitTarget() {}, onPair: (pair) => reported.pairs.push(pair), onClosed() {} },
     );
-    return { peer, series, ...notebook, ...told };
+    return { peer, series, ...metricLog, ...reported };
   }
 
   const publisher = createSide('publisher', sends, (): LinkListener => viewer.peer);
-  const viewer = createSide('viewer', PROFILES.viewer, (): LinkListener => publisher.peer);
+  const viewer = createSide('viewer', PUBLISH_PROFILES.viewer, (): LinkListener => publisher.peer);
   return {
     publisher,
     viewer,
@@ -114,7 +119,7 @@ export function createLine(sends: Profile) {
     nowMs: clock.nowMs,
     /** The viewer makes the offer, as in WHEP. `edit` can modify both descriptions in transit. */
     async connect(edit: (sdp: string) => string = (sdp) => sdp): Promise<void> {
-      viewer.peer.takeAnswer(edit((await publisher.peer.answer(edit((await viewer.peer.offer()) ?? ''))) ?? ''));
+      viewer.peer.applyAnswer(edit((await publisher.peer.answer(edit((await viewer.peer.offer()) ?? ''))) ?? ''));
       for (const { peer } of [viewer, publisher]) peer.secured(nowMs);
     },
     /** Advances time. A long step simulates a stalled generator. */
@@ -122,8 +127,8 @@ export function createLine(sends: Profile) {
       for (const untilMs = nowMs + forMs; nowMs < untilMs; ) {
         nowMs += stepMs;
         schedule.advance(nowMs);
-        const due = underway.filter(({ atMs }) => atMs <= nowMs);
-        underway = underway.filter(({ atMs }) => atMs > nowMs);
+        const due = inFlight.filter(({ atMs }) => atMs <= nowMs);
+        inFlight = inFlight.filter(({ atMs }) => atMs > nowMs);
         for (const { arrive } of due) arrive();
       }
       for (const { series } of [viewer, publisher]) series.flush();

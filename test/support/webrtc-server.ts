@@ -4,7 +4,7 @@
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { createRng } from '../../node/base/rng.ts';
 import { openPeers } from '../../node/webrtc/peers.ts';
-import { PROFILES } from '../../node/webrtc/profiles.ts';
+import { PUBLISH_PROFILES } from '../../node/webrtc/profiles.ts';
 import type { Peer, PeerInit } from '../../node/webrtc/types.ts';
 import { createAdmission } from '../../node/worker/targets.ts';
 import { createTimers } from '../../node/worker/timers.ts';
@@ -15,7 +15,7 @@ export interface ServerPeers {
 }
 
 const ignore = (): void => {};
-const unheard = () => ({ record: ignore, add: ignore, set: ignore });
+const noopSeries = () => ({ record: ignore, add: ignore, set: ignore });
 
 export function openServerPeers(host = '127.0.0.1'): ServerPeers {
   const clock = createTimers({
@@ -25,7 +25,7 @@ export function openServerPeers(host = '127.0.0.1'): ServerPeers {
       throw error;
     },
   });
-  const recorder = { trend: unheard, counter: unheard, rate: unheard, gauge: unheard };
+  const recorder = { trend: noopSeries, counter: noopSeries, rate: noopSeries, gauge: noopSeries };
   const peers = openPeers({ clock, recorder, health: { taint: ignore, socketDrops: ignore }, admitTarget: createAdmission([`${host}:*`]) });
   const rng = createRng(4711);
   return {
@@ -34,7 +34,7 @@ export function openServerPeers(host = '127.0.0.1'): ServerPeers {
         name: 'server',
         rng,
         dueMs: clock.nowMs(),
-        sends: PROFILES.audio,
+        sends: PUBLISH_PROFILES.audio,
         receives: { audio: 0, video: 0 },
         toward: host,
         iceServers: [],
@@ -43,7 +43,7 @@ export function openServerPeers(host = '127.0.0.1'): ServerPeers {
         channels: null,
         timeoutMs: 20_000,
         onConnected: ignore,
-        onTrouble: ignore,
+        onProblem: ignore,
         onFailed: ignore,
         ...init,
       }),

@@ -5,7 +5,7 @@ import type { ErrorCount, GroupLoad, Window } from '../../node/report/stats-type
 
 export const CLEAN_HEALTH = { cpuCores: 0.5, memoryMb: 80, loopDelayMsMax: 3, latenessMsP99: 1, socketDrops: 0, tainted: [] };
 
-export interface WindowSketch {
+export interface WindowSpec {
   readonly number: number;
   readonly startMs?: number;
   readonly durationMs?: number;
@@ -19,17 +19,17 @@ export interface WindowSketch {
   readonly tainted?: readonly string[];
 }
 
-export function makeWindow(sketch: WindowSketch): Window {
+export function makeWindow(spec: WindowSpec): Window {
   const statistics = createStatistics();
-  for (const [group, values] of Object.entries(sketch.durations ?? {})) {
+  for (const [group, values] of Object.entries(spec.durations ?? {})) {
     const trend = statistics.tagged({ group }).trend('http_req_duration', { status: '200' });
     for (const value of values) trend.record(value);
   }
-  for (const [metric, sum] of Object.entries(sketch.counters ?? {})) statistics.counter(metric, { group: 'viewers' }).add(sum);
-  for (const pass of sketch.checks ?? []) statistics.rate('checks', { group: 'viewers', check: 'status is 200' }).add(pass);
-  if (sketch.gauge !== undefined) statistics.gauge('rooms_open', { group: 'viewers' }).set(sketch.gauge);
+  for (const [metric, sum] of Object.entries(spec.counters ?? {})) statistics.counter(metric, { group: 'viewers' }).add(sum);
+  for (const pass of spec.checks ?? []) statistics.rate('checks', { group: 'viewers', check: 'status is 200' }).add(pass);
+  if (spec.gauge !== undefined) statistics.gauge('rooms_open', { group: 'viewers' }).set(spec.gauge);
   const { series } = statistics.snapshot();
-  const load = (sketch.load ?? []).map((part) => ({
+  const load = (spec.load ?? []).map((part) => ({
     group: 'viewers',
     owned: 0,
     active: 0,
@@ -40,12 +40,12 @@ export function makeWindow(sketch: WindowSketch): Window {
     ...part,
   }));
   return {
-    number: sketch.number,
-    startMs: sketch.startMs ?? sketch.number * 1000,
-    durationMs: sketch.durationMs ?? 1000,
+    number: spec.number,
+    startMs: spec.startMs ?? spec.number * 1000,
+    durationMs: spec.durationMs ?? 1000,
     series,
-    errors: sketch.errors ?? [],
-    health: { ...CLEAN_HEALTH, tainted: sketch.tainted ?? [] },
+    errors: spec.errors ?? [],
+    health: { ...CLEAN_HEALTH, tainted: spec.tainted ?? [] },
     load,
   };
 }

@@ -11,10 +11,10 @@ import {
   type EntryKind,
   type Gossip,
   type Message,
-  type Order,
+  type OperatorCommand,
 } from '../../node/core/messages.ts';
 import { createEntryCodec } from '../../node/wire/entry-codec.ts';
-import { signOrder } from '../../node/wire/order-codec.ts';
+import { signCommand } from '../../node/wire/order-codec.ts';
 
 export const SWARM = 'golden-swarm';
 export const author = identityFromSeed(new Uint8Array(32).fill(1));
@@ -29,9 +29,9 @@ const capabilities: Capabilities = {
   labels: { region: 'eu-1' },
 };
 const decision = { author: author.nodeId, seq: 7 };
-const signed = (order: Order) => signOrder(SWARM, order, operator.sign);
+const signed = (order: OperatorCommand) => signCommand(SWARM, order, operator.sign);
 
-export const sampleOrders: { readonly [K in Order['order']]: Extract<Order, { order: K }> } = {
+export const sampleOrders: { readonly [K in OperatorCommand['order']]: Extract<OperatorCommand, { order: K }> } = {
   manifest: {
     order: 'manifest',
     manifest: {

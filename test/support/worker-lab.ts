@@ -16,12 +16,12 @@ import { createWorkerHost, type WorkerHost } from '../../node/worker/host.ts';
 import type { FromWorker, ToWorker } from '../../node/worker/protocol.ts';
 import { parseScenario } from '../../scenarios/parse.ts';
 
-export interface WorkerLab {
+export interface WorkerHarness {
   readonly host: WorkerHost;
   readonly sent: FromWorker[];
   readonly shards: readonly Shard[];
   /** Waits until the worker has sent a message for which `is` holds, and returns it. */
-  readonly said: <T extends FromWorker['type']>(
+  readonly waitForMessage: <T extends FromWorker['type']>(
     type: T,
     is?: (message: Extract<FromWorker, { type: T }>) => boolean,
   ) => Promise<Extract<FromWorker, { type: T }>>;
@@ -37,14 +37,19 @@ export interface WorkerLab {
   readonly close: () => Promise<void>;
 }
 
-export interface LabInit {
+export interface WorkerHarnessInit {
   readonly scenario: string;
   readonly targets: readonly string[];
   readonly scenarioFolder?: string;
   readonly variables?: Record<string, string>;
 }
 
-export async function startLab({ scenario, targets, scenarioFolder = tmpdir(), variables = {} }: LabInit): Promise<WorkerLab> {
+export async function startWorkerHarness({
+  scenario,
+  targets,
+  scenarioFolder = tmpdir(),
+  variables = {},
+}: WorkerHarnessInit): Promise<WorkerHarness> {
   const types = await loadEndpointTypes();
   const files = {
     read: (path: string) => readWholeFile(join(scenarioFolder, path), path, Number.POSITIVE_INFINITY),
@@ -67,7 +72,7 @@ export async function startLab({ scenario, targets, scenarioFolder = tmpdir(), v
     loadTypes: loadEndpointTypes,
     onExit: () => {},
   });
-  const said: WorkerLab['said'] = (type, is = () => true) =>
+  const waitForMessage: WorkerHarness['waitForMessage'] = (type, is = () => true) =>
     new Promise((resolve) => {
       const look = (): void => {
         const found = sent.find((message) => message.type === type && is(message as never));
@@ -80,17 +85,17 @@ export async function startLab({ scenario, targets, scenarioFolder = tmpdir(), v
     });
   const send = (message: ToWorker): void => host.handle(structuredClone(message));
   const grant = (ms: number): void => send({ type: 'grant', untilMs: monotonicNowMs() + ms });
-  const load: WorkerLab['load'] = (shard, { fromMs = 0, restartRatePerS = 1000, t0Ms = monotonicNowMs() - fromMs } = {}) =>
+  const load: WorkerHarness['load'] = (shard, { fromMs = 0, restartRatePerS = 1000, t0Ms = monotonicNowMs() - fromMs } = {}) =>
     send({ type: 'load', id: `${shard.id}.1`, shard, t0Ms, fromMs, restartRatePerS, scales: [] });
   const deltas = () => sent.filter((message) => message.type === 'delta');
 
   send({ type: 'setup', scenarioText: scenario, scenarioFile: 'lab.yaml', scenarioFolder, variables, targets, workFolder, workerIndex: 0 });
-  await Promise.race([said('ready'), said('setup-failed').then(({ message }) => Promise.reject(new Error(message)))]);
+  await Promise.race([waitForMessage('ready'), waitForMessage('setup-failed').then(({ message }) => Promise.reject(new Error(message)))]);
   return {
     host,
     sent,
     shards,
-    said,
+    waitForMessage,
     load,
     grant,
     workFolder,
@@ -99,7 +104,7 @@ export async function startLab({ scenario, targets, scenarioFolder = tmpdir(), v
       grant(60_000);
       const own = shards.filter(({ kind }) => kind === 'endpoints');
       for (const shard of own) load(shard, options);
-      await Promise.all(own.map(({ id }) => said('stopped', ({ ids }) => ids.includes(`${id}.1`))));
+      await Promise.all(own.map(({ id }) => waitForMessage('stopped', ({ ids }) => ids.includes(`${id}.1`))));
     },
     metric: (name, tags = {}) =>
       sumOf(

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { addOlderFlags, OLDER_FLAGS } from '../../node/commands/parts/flag-aliases.ts';
-import { verbs } from '../../node/commands/parts/verbs.ts';
+import { commandTable } from '../../node/commands/parts/verbs.ts';
 import { makePlan } from '../../node/plan/plan.ts';
 import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry.ts';
@@ -133,7 +133,7 @@ describe.each([
 ])('%s %s', (verb, standard, value) => {
   const older = OLDER_FLAGS.get(standard) ?? '';
   async function parsed(...argv: string[]) {
-    const command = (await verbs[verb]!.load()).command();
+    const command = (await commandTable[verb]!.load()).command();
     addOlderFlags(command);
     command.exitOverride().configureOutput({ writeErr: () => {} });
     expect(command.parseOptions(argv).unknown).toEqual([]);

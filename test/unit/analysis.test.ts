@@ -8,14 +8,14 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { csvField } from '../../node/base/csv-field.ts';
 import { rebuildReport } from '../../node/commands/parts/rebuild-report.ts';
 import { reproductionOf } from '../../node/commands/parts/reproduction.ts';
-import { keepStarted } from '../../node/commands/parts/started.ts';
-import { analyze } from '../../node/report/analysis/analyze.ts';
+import { writeStartRecord } from '../../node/commands/parts/started.ts';
+import { analyzeRun } from '../../node/report/analysis/analyze.ts';
 import { csvLines, hlogLines } from '../../node/report/analysis/formats.ts';
 import { analysisSchema, describeAnalysis } from '../../node/report/schemas/analysis.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 import { encodeWindow } from '../../node/report/window-codec.ts';
 import { RUN_FILES, windowRecord } from '../../node/runtime/run-folder.ts';
-import { createSessions } from '../../node/worker/sessions.ts';
+import { createSessionCounters } from '../../node/worker/sessions.ts';
 import { sampleFacts } from '../support/sample-run.ts';
 import { makeWindow } from '../support/windows.ts';
 
@@ -28,7 +28,7 @@ const nodes = [{ ...sample.nodes[1], node: 'a', name: 'anna', labels: { region: 
 writeFileSync(join(folder, RUN_FILES.facts), JSON.stringify({ factsVersion: 1, facts: { ...sample, nodes }, claimsLost: [] }));
 
 function meetingRows(hit: readonly number[], mosByMeeting: Readonly<Record<number, number>> = {}) {
-  const sessions = createSessions('viewers', createStatistics());
+  const sessions = createSessionCounters('viewers', createStatistics());
   for (const meeting of [0, 2, 7, ...Object.keys(mosByMeeting).map(Number)]) sessions.attend(meeting, 1);
   for (const meeting of hit) sessions.hit(meeting);
   for (const [meeting, mos] of Object.entries(mosByMeeting)) sessions.scored(Number(meeting), 'audio', mos);
@@ -57,16 +57,16 @@ async function read(parts: readonly Uint8Array[]) {
   writeFileSync(join(folder, RUN_FILES.windows), Buffer.concat(parts));
   const run = await rebuildReport(folder);
   if (!run.ok) throw new Error(run.problems[0]?.message);
-  return { run: run.value, analysis: analyze(run.value, run.value.details) };
+  return { run: run.value, analysis: analyzeRun(run.value, run.value.details) };
 }
 
 const records = recordsOf('a');
-const { run, analysis: sound } = await read(records);
+const { run, analysis: baseline } = await read(records);
 
 describe('the analysis', () => {
   it('reports what failed, in which meetings, and when the generator was busy', () => {
     const span = { fromMs: 3000, toMs: 5000 };
-    expect(sound).toMatchObject({
+    expect(baseline).toMatchObject({
       missing: [],
       failures: {
         byCause: [{ name: 'reset', target: 6 }],
@@ -100,7 +100,7 @@ describe('the analysis', () => {
     const { meetings, summary, timeline } = (await read(recordsOf('a', 0, { ...Array(2000).fill(3.5), 1999: 1, 0: 4, 2: 4, 7: 4 })))
       .analysis;
     expect([meetings.poor, meetings.worst.length, meetings.worst[0]?.meeting]).toEqual([1997, 10, 1999]);
-    expect([summary, timeline]).toEqual([sound.summary, sound.timeline]);
+    expect([summary, timeline]).toEqual([baseline.summary, baseline.timeline]);
   });
 
   it('conforms to its JSON Schema, which allows additional fields', async () => {
@@ -111,12 +111,15 @@ describe('the analysis', () => {
   });
 
   it('redacts secrets in URLs', () => {
-    expect(sound.summary.errors.causes[0]?.example).toBe('ws://...@a/?page=2&apiKey=...');
+    expect(baseline.summary.errors.causes[0]?.example).toBe('ws://...@a/?page=2&apiKey=...');
   });
 
   it('is the same for reordered and duplicate windows', async () => {
     const { analysis } = await read([...records.toReversed(), ...records]);
-    expect(analysis).toEqual({ ...sound, summary: { ...sound.summary, integrity: { ...sound.summary.integrity, duplicates: 10 } } });
+    expect(analysis).toEqual({
+      ...baseline,
+      summary: { ...baseline.summary, integrity: { ...baseline.summary.integrity, duplicates: 10 } },
+    });
   });
 
   it.each([
@@ -136,7 +139,7 @@ describe('the analysis', () => {
     ['the same node', recordsOf('a', -HOUR_MS)],
   ])('ignores another run of %s', async (_who, others) => {
     const missing = [{ text: 'ignored because they belong to another run: 10 windows', fromMs: null, toMs: null }];
-    expect((await read([...others, ...records])).analysis).toEqual({ ...sound, missing });
+    expect((await read([...others, ...records])).analysis).toEqual({ ...baseline, missing });
   });
 
   it.each([
@@ -163,7 +166,7 @@ describe('exports', () => {
 
   it('writes per-second CSV rows in which no text is a formula', () => {
     const rows = ['4,http_req_duration,viewers,2,1,2,2,2,,,1', '5,ep_active,viewers,,,,,,,5,0'];
-    expect([...csvLines(sound)]).toEqual(expect.arrayContaining(rows));
+    expect([...csvLines(baseline)]).toEqual(expect.arrayContaining(rows));
     expect(['=A1', '-1+A1', '-1.5', 'a,"b"'].map(csvField)).toEqual(["'=A1", "'-1+A1", '-1.5', '"a,""b"""']);
   });
 });
@@ -175,6 +178,6 @@ it.each([
   ['s.yaml --out influx=http://me:secret@db --password --secret', 's.yaml --out influx=... --password ...'],
 ])('shows how to rerun %s without its secrets', (given, shown) => {
   const words = given.split(' ');
-  keepStarted(folder, 'run', words[0]!, words, { nodes: 2 });
+  writeStartRecord(folder, 'run', words[0]!, words, { nodes: 2 });
   expect(reproductionOf(folder, null).command).toBe(`quilt-swarm run ${shown} -n 2`);
 });

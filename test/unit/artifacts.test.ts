@@ -3,20 +3,20 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { keyComplaint, keyOfPath, parseStoreAddress } from '../../node/artifacts/address.ts';
-import { isSegment, type LedgerLine, ledgerLine, readLedger, type SealedSegment } from '../../node/artifacts/ledger.ts';
-import { buildManifest, type HeldArtifact, manifestText, type NodeList, nodePrefix } from '../../node/artifacts/manifest.ts';
-import { createPace, spend } from '../../node/artifacts/pace.ts';
+import { parseStoreAddress, pathToKey, validateKey } from '../../node/artifacts/address.ts';
+import { formatLedgerLine, isSegment, type LedgerLine, readLedger, type SealedSegment } from '../../node/artifacts/ledger.ts';
+import { buildManifest, type NodeFileList, nodePrefix, type StoredArtifact, serializeManifest } from '../../node/artifacts/manifest.ts';
+import { consumeBytes, createBitRateBucket } from '../../node/artifacts/pace.ts';
 import {
-  mismatchOf,
   PARTS_MAX,
   parseUploadState,
   partBytesFor,
   planResume,
-  tagOfSent,
   type UploadState,
+  uploadedPartEtag,
+  uploadStateMismatch,
 } from '../../node/artifacts/resume.ts';
-import { backOffMs, bytesDue, isEvidence, isRotatedAway, segmentKey } from '../../node/artifacts/rotation.ts';
+import { bytesDue, isArtifactFile, isRotatedFile, segmentKey, uploadBackoffMs } from '../../node/artifacts/rotation.ts';
 
 describe('addresses and keys', () => {
   it.each([
@@ -54,8 +54,8 @@ describe('addresses and keys', () => {
       .filter((text) => !/[/\0]/.test(text) && text !== '.' && text !== '..');
     fc.assert(
       fc.property(segment, segment, (one, other) => {
-        expect(keyComplaint(keyOfPath(`folder/${one}`))).toBeNull();
-        if (Buffer.from(one).compare(Buffer.from(other)) !== 0) expect(keyOfPath(one)).not.toBe(keyOfPath(other));
+        expect(validateKey(pathToKey(`folder/${one}`))).toBeNull();
+        if (Buffer.from(one).compare(Buffer.from(other)) !== 0) expect(pathToKey(one)).not.toBe(pathToKey(other));
       }),
     );
   });
@@ -82,7 +82,7 @@ describe('segments', () => {
   });
 
   it('include artifacts and never secrets', () => {
-    expect(['node.log', 'sim/ep1.out', 'x.pcap', 'windows.bin', 'node.log.3'].filter(isEvidence)).toHaveLength(5);
+    expect(['node.log', 'sim/ep1.out', 'x.pcap', 'windows.bin', 'node.log.3'].filter(isArtifactFile)).toHaveLength(5);
     const secrets = [
       'operator.key',
       'ticket',
@@ -94,14 +94,14 @@ describe('segments', () => {
       'program',
       'node.pem.log.key',
     ];
-    expect(secrets.filter(isEvidence)).toEqual([]);
-    expect(['node.log.1', 'node.log', 'data.2024', 'data.log.2024'].map(isRotatedAway)).toEqual([true, false, false, false]);
+    expect(secrets.filter(isArtifactFile)).toEqual([]);
+    expect(['node.log.1', 'node.log', 'data.2024', 'data.log.2024'].map(isRotatedFile)).toEqual([true, false, false, false]);
   });
 
   it('back off after each failure, up to one minute', () => {
-    expect([1, 2, 3].map((failures) => backOffMs(failures, 0.999999))).toEqual([500, 1000, 2000].map((ms) => expect.closeTo(ms, 0)));
-    expect(backOffMs(50, 1)).toBe(60_000);
-    expect(backOffMs(50, 0)).toBe(30_000);
+    expect([1, 2, 3].map((failures) => uploadBackoffMs(failures, 0.999999))).toEqual([500, 1000, 2000].map((ms) => expect.closeTo(ms, 0)));
+    expect(uploadBackoffMs(50, 1)).toBe(60_000);
+    expect(uploadBackoffMs(50, 0)).toBe(30_000);
   });
 });
 
@@ -113,12 +113,12 @@ describe('pacing', () => {
     fc.assert(
       fc.property(asks, (all) => {
         const rateBps = 8_000_000;
-        let pace = createPace(rateBps);
+        let pace = createBitRateBucket(rateBps);
         let nowMs = 1000;
         let bytes = 0;
         for (const ask of all) {
           nowMs += ask.idleMs;
-          const spent = spend(pace, ask.bytes, nowMs);
+          const spent = consumeBytes(pace, ask.bytes, nowMs);
           pace = spent.pace;
           nowMs += spent.waitMs;
           bytes += ask.bytes;
@@ -145,11 +145,11 @@ describe('a resumed upload', () => {
   const { version: _version, uploadId: _uploadId, parts: _parts, ...order } = state;
 
   it('requires the same file, destination and part size', () => {
-    expect(mismatchOf(state, order)).toBeNull();
-    expect(mismatchOf(state, { ...order, key: 'other' })).toContain('destination has changed');
-    expect(mismatchOf(state, { ...order, sizeBytes: 26 })).toContain('file has changed');
-    expect(mismatchOf(state, { ...order, sha256: 'b'.repeat(64) })).toContain('file has changed');
-    expect(mismatchOf(state, { ...order, partBytes: 11 })).toContain('part size has changed');
+    expect(uploadStateMismatch(state, order)).toBeNull();
+    expect(uploadStateMismatch(state, { ...order, key: 'other' })).toContain('destination has changed');
+    expect(uploadStateMismatch(state, { ...order, sizeBytes: 26 })).toContain('file has changed');
+    expect(uploadStateMismatch(state, { ...order, sha256: 'b'.repeat(64) })).toContain('file has changed');
+    expect(uploadStateMismatch(state, { ...order, partBytes: 11 })).toContain('part size has changed');
   });
 
   it('restarts if the store lost the upload or cannot list it, and cleans up where possible', () => {
@@ -166,7 +166,7 @@ describe('a resumed upload', () => {
     ['recorded but not listed', [], null],
   ])('skips a part only when the store has these bytes: %s', (_title, parts, tag) => {
     const plan = planResume(state, { kind: 'listed', parts });
-    expect(tagOfSent(plan, { number: 1, sizeBytes: 10, md5 })).toBe(tag);
+    expect(uploadedPartEtag(plan, { number: 1, sizeBytes: 10, md5 })).toBe(tag);
   });
 
   it('parses only complete state files', () => {
@@ -213,12 +213,12 @@ describe('the ledger', () => {
       { kind: 'sealed', inode: '7-1', ...segmentOf(100, 150) },
       { kind: 'confirmed', key: segmentOf(0, 100).key },
     ];
-    const text = lines.map(ledgerLine).join('');
+    const text = lines.map(formatLedgerLine).join('');
     const ledger = readLedger(text);
     expect([...ledger.segments.values()]).toEqual([segmentOf(0, 100), segmentOf(100, 150)]);
     expect([...ledger.confirmed]).toEqual([segmentOf(0, 100).key]);
     expect(ledger.sources.get('7-1')).toEqual({ source: 'node.log', generation: 0, takenBytes: 150 });
-    const whole = lines.slice(0, 2).map(ledgerLine).join('').length;
+    const whole = lines.slice(0, 2).map(formatLedgerLine).join('').length;
     for (let cut = whole; cut < text.length; cut++) {
       const shorter = readLedger(text.slice(0, cut));
       expect(shorter.segments).toEqual(ledger.segments);
@@ -242,14 +242,14 @@ describe('the ledger', () => {
 });
 
 describe('the manifest', () => {
-  const list: NodeList = { version: 1, node: 'n1', isFinal: true, segments: [segmentOf(0, 100), segmentOf(100, 150)], lostBytes: {} };
+  const list: NodeFileList = { version: 1, node: 'n1', isFinal: true, segments: [segmentOf(0, 100), segmentOf(100, 150)], lostBytes: {} };
   const keyOf = (segment: SealedSegment): string => `${nodePrefix('run', 'n1')}${segment.key}`;
-  const held: ReadonlyMap<string, HeldArtifact> = new Map(
+  const held: ReadonlyMap<string, StoredArtifact> = new Map(
     list.segments.map((segment) => [keyOf(segment), { sizeBytes: segment.sizeBytes, sha256: segment.sha256 }]),
   );
   const facts = { runId: 'run', roster: ['n1'], lists: new Map([['n1', list]]), held };
   const kinds = (changes: Partial<typeof facts>): string[] => buildManifest({ ...facts, ...changes }).gaps.map(({ kind }) => kind);
-  const withList = (changes: Partial<NodeList>): Partial<typeof facts> => ({ lists: new Map([['n1', { ...list, ...changes }]]) });
+  const withList = (changes: Partial<NodeFileList>): Partial<typeof facts> => ({ lists: new Map([['n1', { ...list, ...changes }]]) });
 
   it('reports no gaps when everything is stored, and is deterministic', () => {
     expect(buildManifest(facts)).toMatchObject({ fileCount: 2, totalBytes: 20, gaps: [], gapsLeftOut: 0 });
@@ -257,7 +257,7 @@ describe('the manifest', () => {
       ...list,
       segments: list.segments.map((segment) => Object.fromEntries(Object.entries(segment).reverse()) as unknown as SealedSegment),
     };
-    expect(manifestText(buildManifest({ ...facts, lists: new Map([['n1', turned]]) }))).toBe(manifestText(buildManifest(facts)));
+    expect(serializeManifest(buildManifest({ ...facts, lists: new Map([['n1', turned]]) }))).toBe(serializeManifest(buildManifest(facts)));
   });
 
   it('reports each kind of gap', () => {

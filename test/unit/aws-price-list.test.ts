@@ -54,5 +54,5 @@ it('makes no request for an invalid region', async () => {
   const list = await startPriceList();
   expect(await from(list.url, '../mars-1')).toMatchObject({ ok: false, problems: [{ code: 'QUILT_PRICE_LIST' }] });
   await list.close();
-  expect(list.asked).toEqual([]);
+  expect(list.requestedUrls).toEqual([]);
 });

@@ -2,17 +2,17 @@
 // placements, client tokens, instance architectures and the IAM policy.
 
 import { describe, expect, it } from 'vitest';
-import type { LaunchOrder } from '../../bootstrap/cloud.ts';
-import { pooled, waitMs } from '../../bootstrap/clouds/aws/calls.ts';
+import type { CloudLaunchRequest } from '../../bootstrap/cloud.ts';
+import { ec2BackoffMs, mapEc2Calls } from '../../bootstrap/clouds/aws/calls.ts';
 import { identityUrlOf } from '../../bootstrap/clouds/aws/identity.ts';
-import { closedBy } from '../../bootstrap/clouds/aws/launching.ts';
+import { placementsExcludedBy } from '../../bootstrap/clouds/aws/launching.ts';
 import { stateOf } from '../../bootstrap/clouds/aws/listing.ts';
-import { architectureOf, batchesOf, clientTokenOf, imageOf, placesOf } from '../../bootstrap/clouds/aws/order-shape.ts';
+import { architectureOf, batchesOf, clientTokenOf, ec2PlacementsOf, imageOf } from '../../bootstrap/clouds/aws/order-shape.ts';
 import { isRegion } from '../../bootstrap/clouds/aws/partitions.ts';
 import { permissionRows, renderPolicy } from '../../bootstrap/clouds/aws/permissions.ts';
-import { nameOfReason, refusalOf, refusalRows } from '../../bootstrap/clouds/aws/refusals.ts';
+import { codeOfStateReason, ec2ErrorRows, toEc2Error } from '../../bootstrap/clouds/aws/refusals.ts';
 
-const order: LaunchOrder = {
+const order: CloudLaunchRequest = {
   runId: 'run1',
   orderId: 'aws-0',
   expiresWallMs: 0,
@@ -51,8 +51,8 @@ describe('refusals', () => {
     ['SomethingNew', 'vendor'],
   ])('%s is %s', (name, cause) => {
     const $metadata = { httpStatusCode: cause === 'capacity' ? 500 : 400 };
-    const refusal = refusalOf('RunInstances', Object.assign(new Error('why'), { name, $metadata }), 0);
-    expect(refusal).toMatchObject({ cause, vendorCode: name, message: `aws RunInstances: ${name}: why` });
+    const refusal = toEc2Error('RunInstances', Object.assign(new Error('why'), { name, $metadata }), 0);
+    expect(refusal).toMatchObject({ cause, providerCode: name, message: `aws RunInstances: ${name}: why` });
     expect(refusal.code).toMatch(/^QUILT_AWS_[A-Z_]+$/);
     expect(refusal.hint).not.toBe('');
   });
@@ -65,11 +65,11 @@ describe('refusals', () => {
     ['Client.InvalidSnapshot.NotFound', 'invalid'],
     ['Client.SomethingNew', 'invalid'],
   ])('an instance terminated with %s is %s', (reason, cause) => {
-    expect(refusalOf('i-1', { name: nameOfReason(reason), message: reason }, 0).cause).toBe(cause);
+    expect(toEc2Error('i-1', { name: codeOfStateReason(reason), message: reason }, 0).cause).toBe(cause);
   });
 
   it('suggests enabling the region after an AuthFailure', () => {
-    expect(refusalOf('x', { name: 'AuthFailure' }, 0).hint).toMatch(/AWS_ACCESS_KEY_ID.*region.*enabled.*AWS_STS_REGIONAL_ENDPOINTS/);
+    expect(toEc2Error('x', { name: 'AuthFailure' }, 0).hint).toMatch(/AWS_ACCESS_KEY_ID.*region.*enabled.*AWS_STS_REGIONAL_ENDPOINTS/);
   });
 
   it.each([
@@ -82,16 +82,16 @@ describe('refusals', () => {
     ['TypeError', 'Invalid character in header content ["authorization"]', /AWS_SECRET_ACCESS_KEY .* line break/],
   ])('%s with "%s" has a matching hint', (name, message, hint) => {
     const code = name === 'TypeError' ? { code: 'ERR_INVALID_CHAR' } : {};
-    expect(refusalOf('RunInstances', Object.assign(new Error(message), { name }, code), 0).hint).toMatch(hint);
+    expect(toEc2Error('RunInstances', Object.assign(new Error(message), { name }, code), 0).hint).toMatch(hint);
   });
 
   it('lists each code once', () => {
-    const codes = refusalRows.flatMap((row) => row.codes);
+    const codes = ec2ErrorRows.flatMap((row) => row.codes);
     expect(new Set(codes).size).toBe(codes.length);
   });
 
   it('uses the system error code of an unnamed network error', () => {
-    expect(refusalOf('x', Object.assign(new Error('connect'), { code: 'ENOTFOUND' }), 0).cause).toBe('unreachable');
+    expect(toEc2Error('x', Object.assign(new Error('connect'), { code: 'ENOTFOUND' }), 0).cause).toBe('unreachable');
   });
 
   it.each([
@@ -101,10 +101,10 @@ describe('refusals', () => {
     const wallMs = 1_800_000_000_000;
     const headers = { date: new Date(wallMs - seconds * 1000).toUTCString() };
     const error = Object.assign(new Error('Signature expired'), { name: 'AuthFailure', $response: { headers } });
-    const { message, hint } = refusalOf('RunInstances', error, wallMs);
+    const { message, hint } = toEc2Error('RunInstances', error, wallMs);
     expect(message).toContain(`this computer's clock is 600 s ${word} AWS's`);
     expect(hint).toContain('clock');
-    expect(refusalOf('RunInstances', error, wallMs - seconds * 1000).message).not.toContain('clock');
+    expect(toEc2Error('RunInstances', error, wallMs - seconds * 1000).message).not.toContain('clock');
   });
 });
 
@@ -137,7 +137,7 @@ it.each([
 
 describe('waits', () => {
   it('grow exponentially up to a limit, with 50% jitter', () => {
-    expect([1, 2, 3, 8, 50].map((tries) => [waitMs(tries, 0), waitMs(tries, 1)])).toEqual([
+    expect([1, 2, 3, 8, 50].map((tries) => [ec2BackoffMs(tries, 0), ec2BackoffMs(tries, 1)])).toEqual([
       [250, 500],
       [500, 1000],
       [1000, 2000],
@@ -152,7 +152,7 @@ describe('concurrent calls', () => {
     let running = 0;
     let runningMax = 0;
     const items = Array.from({ length: 30 }, (_, index) => index);
-    const answers = await pooled(items, async (item) => {
+    const answers = await mapEc2Calls(items, async (item) => {
       running += 1;
       runningMax = Math.max(runningMax, running);
       for (let turn = 0; turn <= item % 3; turn++) await Promise.resolve();
@@ -171,25 +171,26 @@ describe('orders', () => {
   });
 
   it('are tried by market, then type, then zone', () => {
-    const places = placesOf(order);
+    const places = ec2PlacementsOf(order);
     expect(places.length).toBe(8);
     expect(places.slice(0, 3)).toEqual([
       { market: 'spot', machineType: 'c7i.large', zone: 'us-east-1a' },
       { market: 'spot', machineType: 'c7i.large', zone: 'us-east-1b' },
       { market: 'spot', machineType: 'm7i.large', zone: 'us-east-1a' },
     ]);
-    expect(placesOf({ ...order, zones: [] }).every(({ zone }) => zone === null)).toBe(true);
+    expect(ec2PlacementsOf({ ...order, zones: [] }).every(({ zone }) => zone === null)).toBe(true);
   });
 
   it('exclude one placement after a capacity error, all its zones after a quota error, and none otherwise', () => {
-    const places = placesOf(order);
+    const places = ec2PlacementsOf(order);
     const [place] = places as [(typeof places)[0]];
-    const closed = (cause: 'capacity' | 'quota' | 'invalid') => closedBy({ code: 'QUILT_X', message: '', cause }, place, places).length;
+    const closed = (cause: 'capacity' | 'quota' | 'invalid') =>
+      placementsExcludedBy({ code: 'QUILT_X', message: '', cause }, place, places).length;
     expect([closed('capacity'), closed('quota'), closed('invalid')]).toEqual([1, 2, 0]);
   });
 
   it('have a unique, deterministic client token per attempt', () => {
-    const places = placesOf(order);
+    const places = ec2PlacementsOf(order);
     const tokens = places.flatMap((place) => [0, 1, 2].flatMap((batch) => [1, 20].map((size) => clientTokenOf(order, batch, place, size))));
     const others = [
       { ...order, runId: 'run2' },

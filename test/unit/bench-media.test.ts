@@ -1,7 +1,7 @@
 // Tests the parsers and arithmetic of the media benchmarks: CPU lists, output of the C baselines, and linear regression.
 
 import { describe, expect, it } from 'vitest';
-import { cpuListOf, figuresOf, fitLine, shellTimesOf } from '../../tools/bench/media/parse.ts';
+import { cpuListOf, fitLine, parseNumbers, shellTimesOf } from '../../tools/bench/media/parse.ts';
 
 describe('cpuListOf', () => {
   it.each([
@@ -16,14 +16,14 @@ describe('cpuListOf', () => {
 
 describe('figuresOf', () => {
   it('returns the requested values', () => {
-    expect(figuresOf('{"packets":12,"cpuSeconds":0.5,"drops":0}', ['packets', 'cpuSeconds'])).toMatchObject({
+    expect(parseNumbers('{"packets":12,"cpuSeconds":0.5,"drops":0}', ['packets', 'cpuSeconds'])).toMatchObject({
       packets: 12,
       cpuSeconds: 0.5,
     });
   });
 
   it('throws when a value is missing or not a number', () => {
-    expect(() => figuresOf('{"packets":"12"}', ['packets', 'drops'])).toThrow('no packets, drops in');
+    expect(() => parseNumbers('{"packets":"12"}', ['packets', 'drops'])).toThrow('no packets, drops in');
   });
 });
 

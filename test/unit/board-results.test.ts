@@ -1,33 +1,33 @@
 // Tests the target results in the live view at different terminal sizes: totals, requests, thresholds and media quality.
 
 import { describe, expect, it } from 'vitest';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
-import { boardView } from '../../node/report/board-view.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
+import { dashboardView } from '../../node/report/board-view.ts';
 import { qualityValues } from '../../node/report/quality-metrics.ts';
 import { createStatistics } from '../../node/report/stats.ts';
-import type { BoardView, MetricValues, ThresholdResult } from '../../node/report/summary-types.ts';
+import type { DashboardView, MetricValues, ThresholdResult } from '../../node/report/summary-types.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry.ts';
-import { renderBoard, renderPlain } from '../../tools/scoreboard/board.ts';
+import { renderDashboard, renderPlain } from '../../tools/scoreboard/board.ts';
 import { createScoreboard } from '../../tools/scoreboard/live.ts';
 import { extendHistory, NO_HISTORY } from '../../tools/scoreboard/sparkline.ts';
 import { createStyle } from '../../tools/scoreboard/style.ts';
 import { displayWidth } from '../../tools/scoreboard/text.ts';
-import { sampleBoardFacts } from '../support/sample-run.ts';
+import { sampleDashboardFacts } from '../support/sample-run.ts';
 import { CLEAN_HEALTH } from '../support/windows.ts';
 
 const registry = await loadEndpointTypes();
 const types = ['http', 'sip'].map((type) => ({ type, metrics: registry.get(type)!.metrics }));
-const group = (name: string, type: string) => ({ group: name, type, planned: 0, plannedLately: 0, peak: 0 });
+const group = (name: string, type: string) => ({ group: name, type, planned: 0, plannedRecentMin: 0, peak: 0 });
 const threshold = (selector: string, state: ThresholdResult['state']): ThresholdResult => {
   return { selector, state, expression: 'p(95)<200', unit: 'ms', observed: state === 'fail' ? 250 : 20, limit: 200, abortOnFail: false };
 };
 
 /** Each second, 25 request names get 4 requests each. Those of the last name fail, and two SIP groups report their audio. */
-function busyView(): BoardView {
+function busyView(): DashboardView {
   const thresholds = [...Array.from({ length: 8 }, (_, index) => threshold(`met_${index}`, 'pass')), threshold('too_slow', 'fail')];
-  const facts = sampleBoardFacts({ types, thresholds, groups: [group('shop', 'http'), group('east', 'sip'), group('west', 'sip')] });
+  const facts = sampleDashboardFacts({ types, thresholds, groups: [group('shop', 'http'), group('east', 'sip'), group('west', 'sip')] });
   const aggregate = createAggregate({ isWinner: () => true });
-  boardView(aggregate, facts);
+  dashboardView(aggregate, facts);
   for (let number = 1; number <= 15; number++) {
     const statistics = createStatistics();
     const shop = statistics.tagged({ group: 'shop' });
@@ -43,7 +43,7 @@ function busyView(): BoardView {
         .rate('sip_rtp_lost')
         .add(name === 'west', name === 'west' ? 2 : 98);
     }
-    absorb(aggregate, 'node', {
+    addWindowToAggregate(aggregate, 'node', {
       number,
       startMs: number * 1000,
       durationMs: 1000,
@@ -52,31 +52,31 @@ function busyView(): BoardView {
       load: [],
     });
   }
-  return boardView(aggregate, facts);
+  return dashboardView(aggregate, facts);
 }
 const VIEW = busyView();
 
 it.each([0, 130, 870])('shows the true rate in the first seconds when windows start %i ms into a second', (phaseMs) => {
   const t0SwarmMs = 10_000 + phaseMs + 100;
-  const facts = sampleBoardFacts({ types, t0SwarmMs, groups: [group('shop', 'http')] });
+  const facts = sampleDashboardFacts({ types, t0SwarmMs, groups: [group('shop', 'http')] });
   const aggregate = createAggregate({ isWinner: () => true });
-  boardView(aggregate, facts);
+  dashboardView(aggregate, facts);
   for (let number = 1; number <= 6; number++) {
     const statistics = createStatistics();
     const duration = statistics.tagged({ group: 'shop' }).trend('http_req_duration', { name: 'home' });
     for (let index = 0; index < (number === 1 ? 90 : 100); index++) duration.record(20);
     const load = [{ group: 'shop', owned: 1, active: 1, started: number === 1 ? 1 : 0, finished: 0, failed: 0, claims: ['1.1'] }];
     const span = { startMs: 9000 + number * 1000 + phaseMs, durationMs: 1000 };
-    absorb(aggregate, 'node', { number, ...span, ...statistics.snapshot(), health: CLEAN_HEALTH, load });
+    addWindowToAggregate(aggregate, 'node', { number, ...span, ...statistics.snapshot(), health: CLEAN_HEALTH, load });
   }
-  const { total, groups } = boardView(aggregate, facts);
+  const { total, groups } = dashboardView(aggregate, facts);
   expect(total?.ratePerS).toBeCloseTo(100);
   expect(groups[0]?.ratePerS).toBeCloseTo(100);
 });
 
 const history = [VIEW, VIEW, VIEW].reduce(extendHistory, NO_HISTORY);
 const draw = (columns: number, rows: number, hasKeys = true, hasColor = false): string[] =>
-  renderBoard(VIEW, { columns, rows }, createStyle(hasColor), { history, hasKeys });
+  renderDashboard(VIEW, { columns, rows }, createStyle(hasColor), { history, hasKeys });
 
 describe('the live view', () => {
   it('totals all requests, including those that its table leaves out', () => {

@@ -4,7 +4,7 @@
 import { expect, it } from 'vitest';
 import { ok } from '../../node/base/errors.ts';
 import { endpointType } from '../../node/endpoints/browser/index.ts';
-import { messageShape, type StatsMessage } from '../../node/endpoints/browser/messages.ts';
+import { pageMessageSchema, type StatsMessage } from '../../node/endpoints/browser/messages.ts';
 import { PeerMeter } from '../../node/endpoints/browser/peer-meter.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 
@@ -29,7 +29,7 @@ function measured(...totals: object[]) {
   const meter = new PeerMeter(statistics, ({ score }) => scores.push(score));
   for (const [index, each] of totals.entries()) {
     const streams = [{ id: 'a', type: 'inbound-rtp', kind: 'video', frameHeight: 720, flowingMs: 5_000 * (index + 1), ...each }];
-    meter.take(messageShape.parse({ what: 'stats', connection: '0', rttMs: null, streams }) as StatsMessage);
+    meter.record(pageMessageSchema.parse({ what: 'stats', connection: '0', rttMs: null, streams }) as StatsMessage);
   }
   return { scores, ...Object.fromEntries(statistics.snapshot().series.map(({ metric, data }) => [metric, data])) };
 }

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BLOCKS_MAX, blockBytesFor, blockRange, encodeBlockList } from '../../bootstrap/bundle-blocks.ts';
-import { createTracker, type PeerReport, parseReport, type Tracker, type TrackerAnswer } from '../../bootstrap/bundle-tracker.ts';
+import { createTracker, type PeerReport, parseReport, type Tracker, type TrackerResponse } from '../../bootstrap/bundle-tracker.ts';
 
 const BLOCKS = 16;
 const idOf = (machine: number): string => machine.toString(16).padStart(32, '0');
@@ -23,7 +23,7 @@ interface Lab {
     machine: number,
     nowMs: number,
     changes?: Partial<Omit<PeerReport, 'have' | 'taking'>> & { have?: readonly number[]; taking?: readonly number[] },
-  ): TrackerAnswer;
+  ): TrackerResponse;
 }
 
 function lab(expected = 4): Lab {
@@ -148,23 +148,23 @@ describe('the tracker', () => {
 });
 
 describe('a report', () => {
-  const sound = { id: idOf(1), port: 4001, host: null, have: bits(3), taking: [2], avoid: ['10.0.0.2:4001'] };
+  const valid = { id: idOf(1), port: 4001, host: null, have: bits(3), taking: [2], avoid: ['10.0.0.2:4001'] };
 
   it('is parsed', () => {
-    expect(parseReport(JSON.stringify(sound), BLOCKS)).toEqual(sound);
+    expect(parseReport(JSON.stringify(valid), BLOCKS)).toEqual(valid);
   });
 
   it.each([
     ['invalid JSON', '{'],
     ['not an object', '[]'],
-    ['an invalid id', JSON.stringify({ ...sound, id: '../x' })],
-    ['an invalid port', JSON.stringify({ ...sound, port: 0 })],
-    ['a host with a path', JSON.stringify({ ...sound, host: 'a/b' })],
-    ['a host with a line break', JSON.stringify({ ...sound, host: 'a\r\nb' })],
-    ['too few bits', JSON.stringify({ ...sound, have: '00' })],
-    ['too many bits', JSON.stringify({ ...sound, have: '00'.repeat(10_000) })],
-    ['too many avoided peers', JSON.stringify({ ...sound, avoid: Array(65).fill('x') })],
-    ['an unknown field', JSON.stringify({ ...sound, admin: true })],
+    ['an invalid id', JSON.stringify({ ...valid, id: '../x' })],
+    ['an invalid port', JSON.stringify({ ...valid, port: 0 })],
+    ['a host with a path', JSON.stringify({ ...valid, host: 'a/b' })],
+    ['a host with a line break', JSON.stringify({ ...valid, host: 'a\r\nb' })],
+    ['too few bits', JSON.stringify({ ...valid, have: '00' })],
+    ['too many bits', JSON.stringify({ ...valid, have: '00'.repeat(10_000) })],
+    ['too many avoided peers', JSON.stringify({ ...valid, avoid: Array(65).fill('x') })],
+    ['an unknown field', JSON.stringify({ ...valid, admin: true })],
   ])('is rejected: %s', (_what, text) => {
     expect(parseReport(text, BLOCKS)).toBeNull();
   });

@@ -8,10 +8,10 @@ import { encode } from '@ipld/dag-cbor';
 import { afterAll, describe, expect, it } from 'vitest';
 import { fail, ok } from '../../node/base/errors.ts';
 import type { Manifest } from '../../node/core/messages.ts';
-import { type Blobs, createBlobs, PIECE_BYTES } from '../../node/runtime/blobs.ts';
+import { BLOB_CHUNK_BYTES, type BlobStore, createBlobStore } from '../../node/runtime/blobs.ts';
 import { type Bundle, decodeBundle, encodeBundle, hashOf, packBundle, unpackBundle } from '../../node/runtime/bundle.ts';
 import { fetchBundle } from '../../node/runtime/load-run.ts';
-import { createHandClock } from '../support/hand-clock.ts';
+import { createManualRuntimeClock } from '../support/hand-clock.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-bundle-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -51,15 +51,15 @@ describe('a bundle', () => {
     ]);
   });
 
-  const sound: Bundle = { scenarioFile: 's.yaml', scenarioText: '', variables: {}, tags: {}, files: [] };
+  const valid: Bundle = { scenarioFile: 's.yaml', scenarioText: '', variables: {}, tags: {}, files: [] };
   const file = (path: string) => ({ path, bytes: new Uint8Array(), executable: false });
   it.each([
     ['not a bundle', [1, 2]],
-    ['a scenario outside the folder', { ...sound, scenarioFile: '../s.yaml' }],
-    ['a file outside the folder', { ...sound, files: [file('../../x')] }],
-    ['an absolute path', { ...sound, files: [file('/x')] }],
-    ['a file without content', { ...sound, files: [{ path: 'x' }] }],
-    ['a variable that is not a string', { ...sound, variables: { x: 1 } }],
+    ['a scenario outside the folder', { ...valid, scenarioFile: '../s.yaml' }],
+    ['a file outside the folder', { ...valid, files: [file('../../x')] }],
+    ['an absolute path', { ...valid, files: [file('/x')] }],
+    ['a file without content', { ...valid, files: [{ path: 'x' }] }],
+    ['a variable that is not a string', { ...valid, variables: { x: 1 } }],
   ])('is rejected: %s', (_what, value) => {
     expect(decodeBundle(encode(value))).toMatchObject({ ok: false, problems: [{ code: 'QUILT_BUNDLE_BAD' }] });
   });
@@ -73,7 +73,7 @@ describe('blobs', () => {
   it('are requested from one peer after another until the hash matches', async () => {
     const bytes = new Uint8Array([1, 2, 3]);
     const asked: string[] = [];
-    const blobs = createBlobs(
+    const blobs = createBlobStore(
       join(folder, 'blobs'),
       async (peer) => {
         asked.push(peer);
@@ -103,9 +103,9 @@ describe('blobs', () => {
     }
   };
 
-  it.each([1, PIECE_BYTES, 2 * PIECE_BYTES + 3])('of %i bytes are fetched in chunks', async (size) => {
+  it.each([1, BLOB_CHUNK_BYTES, 2 * BLOB_CHUNK_BYTES + 3])('of %i bytes are fetched in chunks', async (size) => {
     const bytes = Uint8Array.from({ length: size }, (_, index) => index % 251);
-    const has = createBlobs(
+    const has = createBlobStore(
       join(folder, `has-${size}`),
       () => Promise.reject(new Error('unexpected request')),
       () => 0,
@@ -116,15 +116,15 @@ describe('blobs', () => {
       asked.push(new TextDecoder().decode(request).slice(65));
       return has.serve('peer', request);
     });
-    const fetched = await createBlobs(join(folder, `new-${size}`), served, () => 0).fetch(hash, ['peer']);
+    const fetched = await createBlobStore(join(folder, `new-${size}`), served, () => 0).fetch(hash, ['peer']);
     expect(fetched.ok && Buffer.compare(fetched.value, bytes)).toBe(0);
-    expect(asked).toEqual(Array.from({ length: Math.floor(size / PIECE_BYTES) + 1 }, (_, index) => String(index * PIECE_BYTES)));
+    expect(asked).toEqual(Array.from({ length: Math.floor(size / BLOB_CHUNK_BYTES) + 1 }, (_, index) => String(index * BLOB_CHUNK_BYTES)));
   });
 
   it('that are large spread from peer to peer, so that the seed uploads few copies', async () => {
-    const clock = createHandClock();
+    const clock = createManualRuntimeClock();
     const bytes = new Uint8Array(100_000).fill(7);
-    const nodes = new Map<string, Blobs>();
+    const nodes = new Map<string, BlobStore>();
     let seedUploads = 0;
     for (let index = 0; index < 100; index++) {
       const request = async (peer: string, words: Uint8Array) => {
@@ -132,7 +132,7 @@ describe('blobs', () => {
         if (peer === '0' && answer.ok && answer.value.byteLength > 0) seedUploads += 1;
         return answer;
       };
-      nodes.set(String(index), createBlobs(join(folder, `spread-${index}`), request, clock.nowMs));
+      nodes.set(String(index), createBlobStore(join(folder, `spread-${index}`), request, clock.nowMs));
     }
     const manifest = { bundleHash: nodes.get('0')!.put(bytes) } as Manifest;
     let fetched = 0;

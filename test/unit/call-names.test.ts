@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 import { endpointType as h323 } from '../../node/endpoints/h323/index.ts';
 import { endpointType as sip } from '../../node/endpoints/sip/index.ts';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
 import { metricsNamed } from '../../node/report/call-names.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 import { evaluateThresholds } from '../../node/report/threshold-eval.ts';
@@ -28,7 +28,7 @@ it('merges the samples of both', () => {
   statistics.rate('sip_call_failed', { group: 'phones' }).add(false, 3);
   statistics.rate('h323_call_failed', { group: 'rooms' }).add(true);
   const aggregate = createAggregate({ isWinner: () => true });
-  absorb(aggregate, 'a', { ...makeWindow({ number: 1 }), series: statistics.snapshot().series });
+  addWindowToAggregate(aggregate, 'a', { ...makeWindow({ number: 1 }), series: statistics.snapshot().series });
   expect(evaluateThresholds(aggregate, parsed.value.thresholds, { elapsedMs: 1000, metrics })).toMatchObject([
     { observed: 3, unit: 'mos', state: 'fail' },
     { observed: 4, state: 'pass' },

@@ -4,7 +4,7 @@ import { expect, it, vi } from 'vitest';
 import type { Clock } from '../../node/base/clock.ts';
 import { createRng } from '../../node/base/rng.ts';
 import { createCallSeries, createRequestSeries } from '../../node/calls/metrics.ts';
-import { Registering } from '../../node/calls/registering.ts';
+import { RegistrationManager } from '../../node/calls/registering.ts';
 import type { EndpointContext } from '../../node/endpoints/endpoint.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 
@@ -15,23 +15,23 @@ function begin() {
   const recorder = createStatistics();
   const series = { ...createCallSeries(recorder, 'made'), ...createRequestSeries(recorder, 'made') };
   const clock = { nowMs: () => 0, at: vi.fn() } as unknown as Clock;
-  const life = new AbortController();
-  const context = { signal: life.signal, dueMs: 0, rng: createRng(1), fail: vi.fn() } as unknown as EndpointContext;
+  const session = new AbortController();
+  const context = { signal: session.signal, dueMs: 0, rng: createRng(1), fail: vi.fn() } as unknown as EndpointContext;
   const binding = { state: () => 'registering' as const, refresh: vi.fn(), unregister: vi.fn() };
-  const registering = new Registering({ series, clock }, context, { bind: () => binding });
-  return { registering, binding, life, first: registering.register() };
+  const registering = new RegistrationManager({ series, clock }, context, { bind: () => binding });
+  return { registering, binding, life: session, first: registering.register() };
 }
 
 it('unregisters when the participant leaves before the response', async () => {
-  const { registering, binding, life, first } = begin();
-  life.abort();
+  const { registering, binding, life: session, first } = begin();
+  session.abort();
   expect(await first).toBe(false);
   await registering.unregister();
   expect(binding.unregister).toHaveBeenCalledOnce();
 });
 
 it('can be awaited after a failure, until it recovers or the session ends', async () => {
-  const { registering, life } = begin();
+  const { registering, life: session } = begin();
   registering.registered(ANSWER);
   expect(registering.recovery()).toBeNull();
   registering.failed(AWAY, true, ANSWER);
@@ -39,6 +39,6 @@ it('can be awaited after a failure, until it recovers or the session ends', asyn
   registering.registered(ANSWER);
   registering.failed(AWAY, true, ANSWER);
   const over = registering.recovery();
-  life.abort();
+  session.abort();
   expect([await back, await over]).toEqual([true, false]);
 });

@@ -3,36 +3,36 @@
 
 import { expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
-import type { KindMedia, MediaGroup, MediaPorts } from '../../node/calls/media-group.ts';
-import { type AgreedStream, CallStreams } from '../../node/calls/streams.ts';
+import type { MediaGroup, MediaKindResources, MediaPorts } from '../../node/calls/media-group.ts';
+import { CallStreams, type NegotiatedStream } from '../../node/calls/streams.ts';
 import type { MediaPort, MediaStream, MediaStreamInit, MediaTotals } from '../../node/media/engine-types.ts';
 
 const totals = { packetsReceived: 3 } as MediaTotals;
 
 function createLab() {
-  const story: string[] = [];
+  const transcript: string[] = [];
   const startsMs: number[] = [];
   const openStream = ({ remote, series, startAtMs }: MediaStreamInit): MediaStream => {
     startsMs.push(startAtMs);
     const name = String(series);
-    story.push(`${name} to ${remote.port}`);
+    transcript.push(`${name} to ${remote.port}`);
     return {
-      setSending: (isSending) => void story.push(`${name} ${isSending ? 'sends' : 'is silent'}`),
-      setReceiving: (isReceiving) => void story.push(`${name} ${isReceiving ? 'hears' : 'is deaf'}`),
-      retarget: ({ port }) => void story.push(`${name} moves to ${port}`),
-      recode: ({ codec }, keys) => void story.push(`${name} takes ${codec}${keys === null ? '' : ` and keys as ${keys}`}`),
-      sendKeyframe: () => void story.push(`${name} sends a keyframe`),
+      setSending: (isSending) => void transcript.push(`${name} ${isSending ? 'sends' : 'is silent'}`),
+      setReceiving: (isReceiving) => void transcript.push(`${name} ${isReceiving ? 'hears' : 'is deaf'}`),
+      retarget: ({ port }) => void transcript.push(`${name} moves to ${port}`),
+      setReceiveFormat: ({ codec }, keys) => void transcript.push(`${name} takes ${codec}${keys === null ? '' : ` and keys as ${keys}`}`),
+      sendKeyframe: () => void transcript.push(`${name} sends a keyframe`),
       sendDtmf: (digits) => digits.length * 100,
-      sendBye: () => void story.push(`${name} says goodbye`),
-      markLost: () => void story.push(`${name} is lost`),
+      sendBye: () => void transcript.push(`${name} says goodbye`),
+      markLost: () => void transcript.push(`${name} is lost`),
       totals: () => totals,
       close() {
-        story.push(`${name} closes`);
+        transcript.push(`${name} closes`);
         return totals;
       },
     };
   };
-  const kind = (name: string) => ({ codecs: [], scriptFor: () => null, series: name }) as unknown as KindMedia;
+  const kind = (name: string) => ({ codecs: [], scriptFor: () => null, series: name }) as unknown as MediaKindResources;
   const group = {
     engine: { openStream },
     nowMs: () => 60_000,
@@ -47,10 +47,10 @@ function createLab() {
   const port = {} as MediaPort;
   const ports: MediaPorts = { audio: port, video: port, content: port, close: () => {} };
   const streams = new CallStreams(group, ports, { rng: createRng(1) });
-  return { streams, startsMs, told: () => story.splice(0) };
+  return { streams, startsMs, told: () => transcript.splice(0) };
 }
 
-const agreed = (kind: AgreedStream['kind'], port: number, over: Partial<AgreedStream> = {}): AgreedStream => ({
+const agreed = (kind: NegotiatedStream['kind'], port: number, over: Partial<NegotiatedStream> = {}): NegotiatedStream => ({
   kind,
   isSending: true,
   isReceiving: true,
@@ -67,13 +67,13 @@ const agreed = (kind: AgreedStream['kind'], port: number, over: Partial<AgreedSt
 it('open with the call, and move or close on renegotiation', () => {
   const { streams, told } = createLab();
   expect(streams.expectsPackets()).toBe(true);
-  expect(streams.agree([agreed('audio', 1), agreed('video', 2)])).toBeNull();
+  expect(streams.applyNegotiated([agreed('audio', 1), agreed('video', 2)])).toBeNull();
   expect(told()).toEqual([]);
   streams.start(0, () => {});
   expect(told()).toEqual(['audio to 1', 'video to 2', 'audio sends', 'audio hears', 'video sends', 'video hears']);
   // Only audio packets are counted.
   expect(streams.packetsReceived()).toBe(3);
-  streams.agree([agreed('audio', 3, { isReceiving: false })]);
+  streams.applyNegotiated([agreed('audio', 3, { isReceiving: false })]);
   expect(told()).toEqual(['video closes', 'audio moves to 3', 'audio sends', 'audio is deaf']);
   expect(streams.expectsPackets()).toBe(false);
   streams.leave();
@@ -83,10 +83,12 @@ it('open with the call, and move or close on renegotiation', () => {
 
 it('that do not send are retargeted and monitored only when the incoming direction is negotiated separately', () => {
   const { streams, told } = createLab();
-  streams.agree([agreed('audio', 1)]);
+  streams.applyNegotiated([agreed('audio', 1)]);
   streams.start(0, () => {});
-  streams.agree([agreed('audio', 2, { isSending: false })]);
-  streams.agree([agreed('audio', 3, { isSending: false, incoming: { codec: { name: 'PCMU', clockRateHz: 8000 }, scoredAs: 'PCMU' } })]);
+  streams.applyNegotiated([agreed('audio', 2, { isSending: false })]);
+  streams.applyNegotiated([
+    agreed('audio', 3, { isSending: false, incoming: { codec: { name: 'PCMU', clockRateHz: 8000 }, scoredAs: 'PCMU' } }),
+  ]);
   expect(told().filter((line) => line.includes('moves'))).toEqual(['audio moves to 3']);
   expect(streams.expectsPackets()).toBe(true);
 });
@@ -94,10 +96,10 @@ it('that do not send are retargeted and monitored only when the incoming directi
 it('count early media toward the answer, and reopen when the codec changes', () => {
   const { streams, told } = createLab();
   const heard: string[] = [];
-  streams.agree([agreed('audio', 1)]);
+  streams.applyNegotiated([agreed('audio', 1)]);
   streams.start(5, () => heard.push('early'));
   told();
-  streams.agree([agreed('audio', 1, { sendPayloadType: 8, codec: { name: 'PCMA', clockRateHz: 8000 } })]);
+  streams.applyNegotiated([agreed('audio', 1, { sendPayloadType: 8, codec: { name: 'PCMA', clockRateHz: 8000 } })]);
   streams.start(9, (atMs) => heard.push(`answered ${atMs}`));
   expect(heard).toEqual(['answered 9']);
   expect(told()).toEqual(['audio closes', 'audio to 1', 'audio sends', 'audio hears']);
@@ -105,7 +107,7 @@ it('count early media toward the answer, and reopen when the codec changes', () 
 
 it('stop sending when muted or held, and stop receiving when held', () => {
   const { streams, told } = createLab();
-  streams.agree([agreed('audio', 1)]);
+  streams.applyNegotiated([agreed('audio', 1)]);
   streams.start(0, () => {});
   told();
   streams.setMuted(true);
@@ -119,49 +121,49 @@ it('stop sending when muted or held, and stop receiving when held', () => {
 
 it('send DTMF only if negotiated, and send media only to allowed targets', () => {
   const { streams, told } = createLab();
-  streams.agree([agreed('audio', 1)]);
+  streams.applyNegotiated([agreed('audio', 1)]);
   streams.start(0, () => {});
-  expect(streams.press('12')).toBeNull();
-  streams.agree([agreed('audio', 1, { dtmfPayloadType: 101 })]);
-  expect(streams.press('12')).toBe(200);
+  expect(streams.sendDtmf('12')).toBeNull();
+  streams.applyNegotiated([agreed('audio', 1, { dtmfPayloadType: 101 })]);
+  expect(streams.sendDtmf('12')).toBe(200);
   expect(told()).toContain('audio takes PCMU and keys as 101');
   const elsewhere = { host: '10.0.0.1', port: 9, rtcpPort: null, ssrc: null };
-  expect(streams.agree([agreed('audio', 9, { remote: elsewhere })])).toBe('not invited');
+  expect(streams.applyNegotiated([agreed('audio', 9, { remote: elsewhere })])).toBe('not invited');
   // A stream that does not send needs no target check.
-  expect(streams.agree([agreed('audio', 9, { remote: elsewhere, isSending: false, dtmfPayloadType: 101 })])).toBeNull();
+  expect(streams.applyNegotiated([agreed('audio', 9, { remote: elsewhere, isSending: false, dtmfPayloadType: 101 })])).toBeNull();
   expect(told()).toEqual(['audio is silent', 'audio hears']);
 });
 
 it('expect no packets from a peer that holds the call, but monitor a send-only peer', () => {
   const { streams, told } = createLab();
-  streams.agree([agreed('audio', 1)]);
+  streams.applyNegotiated([agreed('audio', 1)]);
   streams.start(0, () => {});
-  streams.agree([agreed('audio', 1, { isSending: false })]);
+  streams.applyNegotiated([agreed('audio', 1, { isSending: false })]);
   expect(streams.expectsPackets()).toBe(false);
   told();
-  streams.agree([agreed('audio', 1)]);
+  streams.applyNegotiated([agreed('audio', 1)]);
   expect([...told(), streams.expectsPackets()]).toEqual(['audio moves to 1', 'audio is deaf', 'audio sends', 'audio hears', true]);
   const webcast = createLab().streams;
-  webcast.agree([agreed('audio', 1, { isSending: false })]);
+  webcast.applyNegotiated([agreed('audio', 1, { isSending: false })]);
   expect(webcast.expectsPackets()).toBe(true);
 });
 
 it('switch the incoming codec without interrupting sending, and never expect content packets', () => {
   const { streams, told } = createLab();
-  streams.agree([agreed('audio', 1)]);
+  streams.applyNegotiated([agreed('audio', 1)]);
   streams.start(0, () => {});
   told();
-  streams.agree([agreed('audio', 1, { incoming: { codec: { name: 'opus', clockRateHz: 48_000 }, scoredAs: 'opus' } })]);
+  streams.applyNegotiated([agreed('audio', 1, { incoming: { codec: { name: 'opus', clockRateHz: 48_000 }, scoredAs: 'opus' } })]);
   expect(told()).toEqual(['audio moves to 1', 'audio takes opus', 'audio sends', 'audio hears']);
-  streams.agree([agreed('content', 2)]);
+  streams.applyNegotiated([agreed('content', 2)]);
   streams.sendKeyframe('content');
   expect([told().at(-1), streams.expectsPackets(), streams.packetsReceived()]).toEqual(['content sends a keyframe', false, 0]);
 });
 
 it('added to a running call start at that time, not at the start of the call', () => {
   const { streams, startsMs } = createLab();
-  streams.agree([agreed('audio', 1)]);
+  streams.applyNegotiated([agreed('audio', 1)]);
   streams.start(5, () => {});
-  streams.agree([agreed('audio', 1), agreed('video', 2)]);
+  streams.applyNegotiated([agreed('audio', 1), agreed('video', 2)]);
   expect(startsMs).toEqual([5, 60_000]);
 });

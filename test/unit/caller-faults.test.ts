@@ -1,29 +1,29 @@
 // Tests caller-side faults from a node's fault executor to the endpoints of a worker, with manual clocks.
 
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { Task } from '../../node/goblin/types.ts';
-import type { Mile } from '../../node/media/mile.ts';
+import type { FaultTask } from '../../node/goblin/types.ts';
+import type { ImpairedLink } from '../../node/media/mile.ts';
 import type { Fault } from '../../node/plan/fault-types.ts';
 import { impairmentOf } from '../../node/plan/impairment.ts';
-import { createCallerHands } from '../../node/runtime/caller-hands.ts';
+import { createClientFaultExecutor } from '../../node/runtime/caller-hands.ts';
 import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
-import { leaveWhenAsked, startFakeWorker } from '../support/fake-worker.ts';
-import { createHandClock } from '../support/hand-clock.ts';
+import { leaveOnAbort, startFakeWorker } from '../support/fake-worker.ts';
+import { createManualRuntimeClock } from '../support/hand-clock.ts';
 import { scenarioOf } from '../support/scenarios.ts';
 
 await loadFaultTypes();
 
 function carryOut(type: string, options: unknown) {
-  const clock = createHandClock();
+  const clock = createManualRuntimeClock();
   const startMs = clock.nowMs();
   const said: string[] = [];
-  const hands = createCallerHands({
+  const hands = createClientFaultExecutor({
     clock,
-    pool: () => ({ trouble: ({ groups }) => said.push(`trouble ${groups}`), relieve: () => said.push('relieve') }),
+    pool: () => ({ injectFault: ({ groups }) => said.push(`trouble ${groups}`), healFault: () => said.push('relieve') }),
     scenario: () => scenarioOf({ name: 'streams', type: 'rtp', load: { unit: 'endpoints', arrivals: 'even', segments: [] } }),
   });
-  const task = { id: 'a', fault: { type, options, forMs: 5000 } as Fault, atMs: startMs + 2000, seed: 1 } as Task;
-  hands.carryOut(task, (outcome, atMs) => said.push(outcome.is === 'refused' ? outcome.why : `${outcome.is} ${atMs - startMs}`));
+  const task = { id: 'a', fault: { type, options, forMs: 5000 } as Fault, atMs: startMs + 2000, seed: 1 } as FaultTask;
+  hands.apply(task, (outcome, atMs) => said.push(outcome.is === 'refused' ? outcome.why : `${outcome.is} ${atMs - startMs}`));
   return { clock, hands, said };
 }
 
@@ -52,18 +52,18 @@ it.each([
 it('affects a fraction of the endpoints, including new ones, and expires without a message from the node', async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const miles: Mile[] = [];
+  const miles: ImpairedLink[] = [];
   const load = { endpoints: 100, shape: [{ ramp: '100%', over: '4s' }, { hold: '1m' }] };
   const worker = await startFakeWorker({ name: 'mile', groups: { callers: { type: 'fake', load } } }, (context, lived) => {
-    miles.push(context.mile as Mile);
-    return leaveWhenAsked(context, lived);
+    miles.push(context.impairedLink as ImpairedLink);
+    return leaveOnAbort(context, lived);
   });
   worker.send({ type: 'grant', untilMs: 60_000 });
   for (const shard of worker.shards) worker.load(shard);
   const atMs = worker.nowMs() + 2000;
   const what = impairmentOf({ loss: 0.5 });
   worker.send({ type: 'trouble', trouble: { id: 'a', groups: ['callers'], share: 0.3, what, seed: 1, atMs, untilMs: atMs + 4000 } });
-  const impairedAfter = (ms: number): Promise<number> => worker.pass(ms).then(() => miles.filter(({ up }) => up !== null).length);
+  const impairedAfter = (ms: number): Promise<number> => worker.advance(ms).then(() => miles.filter(({ up }) => up !== null).length);
   expect(await impairedAfter(1900)).toBe(0);
   expect(Math.abs((await impairedAfter(4000)) - 30)).toBeLessThanOrEqual(2);
   expect(await impairedAfter(200)).toBe(0);

@@ -2,19 +2,19 @@
 // manual clock. The transcripts specify the expected behavior.
 
 import { describe, expect, it } from 'vitest';
-import { type CallLab, type CallLabInit, startCallLab } from '../support/call-lab.ts';
+import { type CallHarness, type CallHarnessInit, startCallHarness } from '../support/call-lab.ts';
 
 /** Returns a harness whose first call was answered after 200 ms, with media open immediately. */
-async function inCall(init: CallLabInit = {}): Promise<CallLab> {
-  const lab = await startCallLab(init);
+async function inCall(init: CallHarnessInit = {}): Promise<CallHarness> {
+  const lab = await startCallHarness(init);
   await lab.advance(200);
   answer(lab);
   return lab;
 }
 
-function answer(lab: CallLab): void {
-  lab.call().told.answered(lab.nowMs(), 200);
-  lab.call().told.opened(lab.nowMs());
+function answer(lab: CallHarness): void {
+  lab.call().callListener.answered(lab.nowMs(), 200);
+  lab.call().callListener.opened(lab.nowMs());
 }
 
 describe('in a call', () => {
@@ -23,14 +23,14 @@ describe('in a call', () => {
     const lab = await inCall({ behavior: { do: steps } });
     await lab.advance(3000);
     lab.call().received = 1;
-    lab.call().agree();
+    lab.call().completeRequest();
     await lab.advance(3000);
-    lab.call().agree();
+    lab.call().completeRequest();
     await lab.advance(200);
-    lab.call().agree();
-    lab.call().told.ended('local', '');
+    lab.call().completeRequest();
+    lab.call().callListener.ended('local', '');
     await lab.advance(0);
-    expect(lab.story).toEqual([
+    expect(lab.transcript).toEqual([
       '0 dial, due 0',
       '200 call 1: media start',
       '200 joined',
@@ -63,20 +63,20 @@ describe('in a call', () => {
     await lab.advance(1000);
     for (let key = 0; key < 3; key++) {
       await lab.advance(10);
-      lab.call().agree();
+      lab.call().completeRequest();
       await lab.advance(240);
     }
     // Each digit has a duration.
-    expect(lab.story.slice(3)).toEqual(['1200 call 1: key 4', '1450 call 1: key 7', '1700 call 1: key #', '1950 call 1: wave in']);
+    expect(lab.transcript.slice(3)).toEqual(['1200 call 1: key 4', '1450 call 1: key 7', '1700 call 1: key #', '1950 call 1: wave in']);
   });
 
   it('an early PIN is sent during early media', async () => {
-    const lab = await startCallLab({ behavior: { pin: { digits: '47#', after: '1s', early: true }, do: [{ wave: 'in' }] } });
-    lab.call().told.early(lab.nowMs(), 0);
+    const lab = await startCallHarness({ behavior: { pin: { digits: '47#', after: '1s', early: true }, do: [{ wave: 'in' }] } });
+    lab.call().callListener.earlyMedia(lab.nowMs(), 0);
     await lab.advance(1500);
-    lab.call().told.answered(lab.nowMs(), 1500);
-    lab.call().told.opened(lab.nowMs());
-    expect(lab.story.slice(1)).toEqual([
+    lab.call().callListener.answered(lab.nowMs(), 1500);
+    lab.call().callListener.opened(lab.nowMs());
+    expect(lab.transcript.slice(1)).toEqual([
       '0 call 1: media start',
       '1000 call 1: press 47#',
       '1500 call 1: media start',
@@ -86,51 +86,55 @@ describe('in a call', () => {
   });
 
   it('an early PIN is sent after the answer if the answer arrives first', async () => {
-    const lab = await startCallLab({ behavior: { pin: { digits: '47#', after: '1s', early: true } } });
-    lab.call().told.early(lab.nowMs(), 0);
+    const lab = await startCallHarness({ behavior: { pin: { digits: '47#', after: '1s', early: true } } });
+    lab.call().callListener.earlyMedia(lab.nowMs(), 0);
     await lab.advance(200);
-    lab.call().told.answered(lab.nowMs(), 200);
-    lab.call().told.opened(lab.nowMs());
+    lab.call().callListener.answered(lab.nowMs(), 200);
+    lab.call().callListener.opened(lab.nowMs());
     await lab.advance(2000);
-    expect(lab.story.filter((line) => line.includes('press'))).toEqual(['1200 call 1: press 47#']);
+    expect(lab.transcript.filter((line) => line.includes('press'))).toEqual(['1200 call 1: press 47#']);
   });
 
   it('a rejoin does not wait indefinitely for the teardown, and reports that it was not acknowledged', async () => {
     const lab = await inCall({ behavior: { do: [{ talk: '1s' }, { rejoin: '2s' }] } });
     const [first] = lab.calls;
     await lab.advance(4500);
-    first?.told.goodbyeLost('no answer to BYE');
-    first?.told.ended('local', '');
-    expect(lab.story.slice(-3)).toEqual(['2200 call 1: media close', '4200 dial, due 4200', '4700 failed goodbye-lost: no answer to BYE']);
+    first?.callListener.hangUpUnanswered('no answer to BYE');
+    first?.callListener.ended('local', '');
+    expect(lab.transcript.slice(-3)).toEqual([
+      '2200 call 1: media close',
+      '4200 dial, due 4200',
+      '4700 failed goodbye-lost: no answer to BYE',
+    ]);
     expect(lab.samples.get('made_call_failed out')).toEqual([0]);
   });
 
   it('an unanswered request times out, and its late response has no effect', async () => {
     const lab = await inCall({ behavior: { do: [{ wave: 'one' }, { talk: '1m' }, { wave: 'two' }], media: { firstPacketWithin: '1h' } } });
     await lab.advance(40_000);
-    lab.call().agree();
+    lab.call().completeRequest();
     await lab.advance(59_999);
-    expect(lab.story.at(-1)).toBe('200 call 1: wave one');
+    expect(lab.transcript.at(-1)).toBe('200 call 1: wave one');
     await lab.advance(1);
-    expect(lab.story.at(-1)).toBe('100200 call 1: wave two');
+    expect(lab.transcript.at(-1)).toBe('100200 call 1: wave two');
   });
 
   it('a rejected in-call request is reported, and the call continues', async () => {
     const lab = await inCall({ behavior: { do: [{ wave: 'one' }, { wave: 'two' }] } });
-    lab.call().told.refused('wave-refused', 'no arms');
-    lab.call().agree();
-    expect(lab.story.slice(-2)).toEqual(['200 failed wave-refused: no arms', '200 call 1: wave two']);
+    lab.call().callListener.requestRejected('wave-refused', 'no arms');
+    lab.call().completeRequest();
+    expect(lab.transcript.slice(-2)).toEqual(['200 failed wave-refused: no arms', '200 call 1: wave two']);
     expect(lab.samples.get('made_failures wave-refused')).toEqual([1]);
   });
 
   it('`repeat` restarts the steps, and `rejoin` calls again', async () => {
     const lab = await inCall({ behavior: { do: [{ talk: '1s' }, { rejoin: '5s' }], repeat: true } });
     await lab.advance(1000);
-    lab.call().told.ended('local', '');
+    lab.call().callListener.ended('local', '');
     await lab.advance(5000);
     answer(lab);
     await lab.advance(1000);
-    expect(lab.story.filter((line) => /dial|hang up|failed/.test(line))).toEqual([
+    expect(lab.transcript.filter((line) => /dial|hang up|failed/.test(line))).toEqual([
       '0 dial, due 0',
       '1200 call 1: hang up',
       '6200 dial, due 6200',
@@ -141,28 +145,28 @@ describe('in a call', () => {
 
 describe('media', () => {
   it('may open after the answer, and steps and `joined` wait for it', async () => {
-    const lab = await startCallLab({ behavior: { joinedWhen: 'media', do: [{ wave: 'in' }] } });
-    lab.call().told.answered(lab.nowMs(), 0);
+    const lab = await startCallHarness({ behavior: { joinedWhen: 'media', do: [{ wave: 'in' }] } });
+    lab.call().callListener.answered(lab.nowMs(), 0);
     await lab.advance(300);
-    lab.call().told.opened(lab.nowMs());
+    lab.call().callListener.opened(lab.nowMs());
     await lab.advance(20);
     lab.call().firstPacket();
-    expect(lab.story.slice(1)).toEqual(['300 call 1: media start', '300 call 1: wave in', '320 joined']);
+    expect(lab.transcript.slice(1)).toEqual(['300 call 1: media start', '300 call 1: wave in', '320 joined']);
   });
 
   it('may arrive before the answer, but the endpoint joins only after the answer', async () => {
-    const lab = await startCallLab({ behavior: { joinedWhen: 'media', media: { firstPacketWithin: '1s' } } });
+    const lab = await startCallHarness({ behavior: { joinedWhen: 'media', media: { firstPacketWithin: '1s' } } });
     await lab.advance(300);
-    lab.call().told.early(lab.nowMs(), 300);
+    lab.call().callListener.earlyMedia(lab.nowMs(), 300);
     await lab.advance(50);
     lab.call().firstPacket();
     expect(lab.samples.get('made_early_media')).toEqual([350]);
     lab.call().received = 20;
-    lab.call().told.answered(lab.nowMs(), 350);
-    lab.call().told.opened(lab.nowMs());
+    lab.call().callListener.answered(lab.nowMs(), 350);
+    lab.call().callListener.opened(lab.nowMs());
     lab.call().firstPacket();
     await lab.advance(1000);
-    expect(lab.story.slice(1, 5)).toEqual([
+    expect(lab.transcript.slice(1, 5)).toEqual([
       '300 call 1: media start',
       '350 call 1: media start',
       '350 joined',
@@ -171,11 +175,11 @@ describe('media', () => {
   });
 
   it('that never opens is reported as silent, measured from the answer', async () => {
-    const lab = await startCallLab({ behavior: { media: { firstPacketWithin: '3s' } } });
+    const lab = await startCallHarness({ behavior: { media: { firstPacketWithin: '3s' } } });
     await lab.advance(500);
-    lab.call().told.answered(lab.nowMs(), 500);
+    lab.call().callListener.answered(lab.nowMs(), 500);
     await lab.advance(3000);
-    expect(lab.story.slice(1)).toEqual([
+    expect(lab.transcript.slice(1)).toEqual([
       '3500 failed media-silent: no packet within 3000 ms; the call was answered, but signaling has not opened the media',
       '3500 call 1: media leave',
       '3500 call 1: hang up',
@@ -183,8 +187,8 @@ describe('media', () => {
   });
 
   it('that is not open when the endpoint leaves counts the call as neither successful nor failed', async () => {
-    const lab = await startCallLab();
-    lab.call().told.answered(lab.nowMs(), 0);
+    const lab = await startCallHarness();
+    lab.call().callListener.answered(lab.nowMs(), 0);
     await lab.advance(3000);
     await lab.leave('now');
     expect([lab.samples.get('made_calls_unanswered'), lab.samples.get('made_call_failed out')]).toEqual([[1], undefined]);
@@ -201,18 +205,18 @@ describe('media', () => {
     await lab.advance(1990);
     call.isExpecting = true;
     await lab.advance(10);
-    expect(lab.story.join()).not.toContain('failed');
+    expect(lab.transcript.join()).not.toContain('failed');
     await lab.advance(2000);
-    expect(lab.story).toContain('7200 failed media-lost: no packet within 2000 ms');
+    expect(lab.transcript).toContain('7200 failed media-lost: no packet within 2000 ms');
   });
 
   it('that cannot be negotiated ends the call with one cause', async () => {
-    const lab = await startCallLab();
-    lab.call().told.answered(lab.nowMs(), 0);
-    lab.call().told.useless('no-codec', 'G.729 only');
-    lab.call().told.ended('remote', '');
+    const lab = await startCallHarness();
+    lab.call().callListener.answered(lab.nowMs(), 0);
+    lab.call().callListener.unusable('no-codec', 'G.729 only');
+    lab.call().callListener.ended('remote', '');
     await lab.advance(60_000);
-    expect(lab.story.slice(1)).toEqual([
+    expect(lab.transcript.slice(1)).toEqual([
       '0 failed no-codec: G.729 only',
       '0 call 1: media leave',
       '0 call 1: hang up',
@@ -228,12 +232,12 @@ describe('a call that fails', () => {
   const refusal = { side: 'target', cause: 'busy', detail: 'Busy Here' } as const;
 
   it('ends the session, or is retried with backoff and not before Retry-After', async () => {
-    const lab = await startCallLab({ behavior: { redial: { attempts: 2, wait: '1s', factor: 3 } } });
+    const lab = await startCallHarness({ behavior: { redial: { attempts: 2, wait: '1s', factor: 3 } } });
     for (const retryAfterMs of [null, 7000, null]) {
-      lab.call().told.failed({ ...refusal, retryAfterMs });
+      lab.call().callListener.failed({ ...refusal, retryAfterMs });
       await lab.advance(8000);
     }
-    expect(lab.story.filter((line) => /dial|failed|gone/.test(line))).toEqual([
+    expect(lab.transcript.filter((line) => /dial|failed|gone/.test(line))).toEqual([
       '0 dial, due 0',
       '0 failed busy: Busy Here',
       '1000 dial, due 1000',
@@ -245,25 +249,25 @@ describe('a call that fails', () => {
   });
 
   it('gets all its attempts back after a successful call', async () => {
-    const lab = await startCallLab({ behavior: { redial: { attempts: 1, wait: '1s' }, do: [{ rejoin: '1s' }] } });
+    const lab = await startCallHarness({ behavior: { redial: { attempts: 1, wait: '1s' }, do: [{ rejoin: '1s' }] } });
     for (let round = 0; round < 2; round++) {
-      lab.call().told.failed({ ...refusal, retryAfterMs: null });
+      lab.call().callListener.failed({ ...refusal, retryAfterMs: null });
       await lab.advance(1000);
       answer(lab);
-      lab.call().told.ended('local', '');
+      lab.call().callListener.ended('local', '');
       await lab.advance(1000);
     }
     expect(lab.calls).toHaveLength(5);
   });
 
   it('is reported as a lost session, and a local hang-up as a finished one', async () => {
-    const lab = await startCallLab({ behavior: { joinedWhen: 'answered', redial: { wait: '1s' } } });
+    const lab = await startCallHarness({ behavior: { joinedWhen: 'answered', redial: { wait: '1s' } } });
     const answer = (): void => {
-      lab.call().told.answered(lab.nowMs(), 5);
-      lab.call().told.opened(lab.nowMs());
+      lab.call().callListener.answered(lab.nowMs(), 5);
+      lab.call().callListener.opened(lab.nowMs());
     };
     answer();
-    lab.call().told.ended('remote', 'BYE');
+    lab.call().callListener.ended('remote', 'BYE');
     await lab.advance(1000);
     answer();
     await lab.leave('now');
@@ -271,12 +275,12 @@ describe('a call that fails', () => {
   });
 
   it('with an answer timeout is canceled', async () => {
-    const lab = await startCallLab({ behavior: { answerTimeout: '9s' } });
-    lab.call().told.ringing(40);
+    const lab = await startCallHarness({ behavior: { answerTimeout: '9s' } });
+    lab.call().callListener.ringing(40);
     await lab.advance(9000);
-    lab.call().told.failed({ ...refusal, cause: 'cancelled', retryAfterMs: null });
+    lab.call().callListener.failed({ ...refusal, cause: 'cancelled', retryAfterMs: null });
     await lab.advance(0);
-    expect(lab.story.slice(1)).toEqual([
+    expect(lab.transcript.slice(1)).toEqual([
       '9000 failed no-answer: no final response within 9000 ms',
       '9000 call 1: hang up',
       '9000 call 1: media close',
@@ -292,28 +296,28 @@ describe('a call that fails', () => {
     ['timeout', 'normal', 'failed ended-timeout: bye'],
   ])('ended by %s, peerHangUp %s: %s', async (by, peerHangUp, told) => {
     const lab = await inCall({ behavior: { peerHangUp } });
-    lab.call().told.ended(by, 'bye');
-    expect(lab.story[3]).toBe(`200 ${told}`);
+    lab.call().callListener.ended(by, 'bye');
+    expect(lab.transcript[3]).toBe(`200 ${told}`);
   });
 
   it('is never placed when the signaling cannot be opened', async () => {
-    const lab = await startCallLab({ openError: Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }) });
-    expect(lab.story).toEqual(['0 failed connect-refused: refused', '0 close', '0 gone']);
+    const lab = await startCallHarness({ openError: Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }) });
+    expect(lab.transcript).toEqual(['0 failed connect-refused: refused', '0 close', '0 gone']);
   });
 });
 
 describe('a callee', () => {
   it('rings, answers after a delay, is busy during the call, and accepts the next one', async () => {
-    const lab = await startCallLab({ isCalling: false, behavior: { answer: { after: '2s' } } });
+    const lab = await startCallHarness({ isCalling: false, behavior: { answer: { after: '2s' } } });
     const first = lab.ring();
     await lab.advance(1000);
     lab.ring();
     await lab.advance(1000);
-    first.told.answered(lab.nowMs(), 5);
-    first.told.opened(lab.nowMs());
-    first.told.ended('remote', '');
+    first.callListener.answered(lab.nowMs(), 5);
+    first.callListener.opened(lab.nowMs());
+    first.callListener.ended('remote', '');
     lab.ring();
-    expect(lab.story).toEqual([
+    expect(lab.transcript).toEqual([
       '0 joined',
       '0 call 1: ring',
       '1000 call 2: hang up',
@@ -328,10 +332,10 @@ describe('a callee', () => {
   });
 
   it('does not answer a canceled call', async () => {
-    const lab = await startCallLab({ isCalling: false, behavior: { answer: { after: '2s', ring: false } } });
-    lab.ring().told.failed({ side: 'target', cause: 'cancelled', detail: '', retryAfterMs: null });
+    const lab = await startCallHarness({ isCalling: false, behavior: { answer: { after: '2s', ring: false } } });
+    lab.ring().callListener.failed({ side: 'target', cause: 'cancelled', detail: '', retryAfterMs: null });
     await lab.advance(5000);
-    expect(lab.story.join()).not.toContain('answer');
+    expect(lab.transcript.join()).not.toContain('answer');
   });
 });
 
@@ -339,9 +343,9 @@ describe('a participant that leaves', () => {
   it('hangs up and then unregisters; its first call is due once it is registered', async () => {
     const lab = await inCall({ registrar: 'polite' });
     await lab.leave();
-    lab.call().told.ended('local', '');
+    lab.call().callListener.ended('local', '');
     await lab.advance(50);
-    expect(lab.story).toEqual([
+    expect(lab.transcript).toEqual([
       '0 register',
       '0 dial, due 0',
       '200 call 1: media start',
@@ -359,21 +363,21 @@ describe('a participant that leaves', () => {
     const lab = await inCall({ registrar: 'silent', graceMs: 1000 });
     await lab.leave();
     await lab.advance(1000);
-    expect(lab.story.filter((line) => /unregister|gone/.test(line))).toEqual(['800 unregister', '1100 gone']);
+    expect(lab.transcript.filter((line) => /unregister|gone/.test(line))).toEqual(['800 unregister', '1100 gone']);
   });
 
   it('stops immediately on request', async () => {
     const lab = await inCall({ registrar: 'silent' });
     await lab.leave('now');
-    expect(lab.story.slice(-2)).toEqual(['200 close', '200 gone']);
+    expect(lab.transcript.slice(-2)).toEqual(['200 close', '200 gone']);
   });
 });
 
 it('a call that is still ringing when the caller leaves has no outcome', async () => {
-  const lab = await startCallLab();
+  const lab = await startCallHarness();
   await lab.advance(1000);
   await lab.leave();
-  lab.call().told.failed({ cause: 'cancelled', detail: '', side: 'target', retryAfterMs: null });
+  lab.call().callListener.failed({ cause: 'cancelled', detail: '', side: 'target', retryAfterMs: null });
   await lab.advance(0);
   expect(lab.samples.get('made_calls_unanswered')).toEqual([1]);
   expect(lab.samples.has('made_call_failed out')).toBe(false);
@@ -381,9 +385,9 @@ it('a call that is still ringing when the caller leaves has no outcome', async (
 
 describe('an unanswered call', () => {
   it('is not a failure for a callee when it is withdrawn', async () => {
-    const lab = await startCallLab({ isCalling: false });
-    lab.ring().told.withdrawn();
-    expect(lab.story.join()).not.toContain('failed');
+    const lab = await startCallHarness({ isCalling: false });
+    lab.ring().callListener.canceled();
+    expect(lab.transcript.join()).not.toContain('failed');
     expect([lab.samples.get('made_calls_unanswered'), lab.samples.get('made_call_failed out')]).toEqual([[1], undefined]);
   });
 
@@ -391,11 +395,11 @@ describe('an unanswered call', () => {
     ['rings', true, undefined],
     ['gets no response', false, [1]],
   ])('when its caller leaves while it %s', async (_, isRinging, failed) => {
-    const lab = await startCallLab();
-    for (const at of [10, 500]) if (isRinging) lab.call().told.ringing(at);
+    const lab = await startCallHarness();
+    for (const at of [10, 500]) if (isRinging) lab.call().callListener.ringing(at);
     await lab.advance(20_000);
     await lab.leave();
-    lab.call().told.ended('local', '');
+    lab.call().callListener.ended('local', '');
     expect(lab.samples.get('made_call_failed out')).toEqual(failed);
     expect(lab.samples.get('made_ringing')).toEqual(isRinging ? [10] : undefined);
   });

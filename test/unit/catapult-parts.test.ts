@@ -6,18 +6,24 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { words } from '../../node/base/shell-words.ts';
-import { keepStarted, readStarted, type StartedRecord, wordsAgain, wordsBeyondForm } from '../../node/commands/parts/started.ts';
-import { machinesOf, nowhereElse, onWord, placementOf, requestOf } from '../../tools/console/page/src/placements.ts';
-import { ALL, afterOrder, factorOf, isPaused, ordersTo } from '../../tools/console/page/src/scaling.ts';
+import { shellJoin } from '../../node/base/shell-words.ts';
+import { argsBeyondForm, readStartRecord, rerunArgs, type StartRecord, writeStartRecord } from '../../node/commands/parts/started.ts';
+import {
+  formatOnArgument,
+  localOnly,
+  parsePlacementRow,
+  toInstancesForm,
+  toInstancesRequest,
+} from '../../tools/console/page/src/placements.ts';
+import { ALL_GROUPS_CHOICE, factorsAfterCommand, isPaused, scaleCommands, selectedFactor } from '../../tools/console/page/src/scaling.ts';
 import type { CostView, GroupFactor } from '../../tools/console/protocol.ts';
 import { factorsOf } from '../../tools/console/server/factors.ts';
-import { disagreement } from '../../tools/console/server/launches.ts';
+import { checkAcceptedCost } from '../../tools/console/server/launches.ts';
 
-const record = (verb: StartedRecord['verb'], all: readonly string[], nodes = 3): StartedRecord => {
+const record = (verb: StartRecord['verb'], all: readonly string[], nodes = 3): StartRecord => {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-started-'));
-  keepStarted(folder, verb, 'mine.yaml', all, { nodes: verb === 'run' ? nodes : 0, variables: { key: 'secret' } });
-  const kept = readStarted(folder);
+  writeStartRecord(folder, verb, 'mine.yaml', all, { nodes: verb === 'run' ? nodes : 0, variables: { key: 'secret' } });
+  const kept = readStartRecord(folder);
   expect(statSync(join(folder, 'started.json')).mode & 0o077, 'variables may contain secrets').toBe(0);
   rmSync(folder, { recursive: true });
   if (kept === null) throw new Error('the start record was not written');
@@ -25,7 +31,7 @@ const record = (verb: StartedRecord['verb'], all: readonly string[], nodes = 3):
 };
 
 describe('a rerun', () => {
-  it.each<[StartedRecord['verb'], string[], string[], string[]]>([
+  it.each<[StartRecord['verb'], string[], string[], string[]]>([
     ['run', ['mine.yaml', '-n', '3', '--quiet'], ['run', 'mine.yaml', '-n', '3'], []],
     ['run', ['-n5', 'mine.yaml', '--json'], ['run', '-n5', 'mine.yaml'], []],
     ['run', ['mine.yaml', '--nodes=2', '--console'], ['run', 'mine.yaml', '--nodes=2'], []],
@@ -51,12 +57,12 @@ describe('a rerun', () => {
     ],
   ])('%s %j', (verb, given, again, beyond) => {
     const kept = record(verb, given);
-    expect(wordsAgain(kept)).toEqual(again);
-    expect(wordsBeyondForm(kept)).toEqual(beyond);
+    expect(rerunArgs(kept)).toEqual(again);
+    expect(argsBeyondForm(kept)).toEqual(beyond);
   });
 
   it('is shown as a correctly quoted shell command', () => {
-    expect(words('scale', '*', "it's", '$HOME', 'a b', 'x=1')).toBe(`scale '*' 'it'\\''s' '$HOME' 'a b' x=1`);
+    expect(shellJoin('scale', '*', "it's", '$HOME', 'a b', 'x=1')).toBe(`scale '*' 'it'\\''s' '$HOME' 'a b' x=1`);
   });
 });
 
@@ -76,20 +82,24 @@ describe('factors', () => {
 
   it('that are equal for all groups are shown as one and changed with one command', () => {
     const same = factorsOf(['a', 'b'], [at('*', 0.5, 1)]);
-    expect([factorOf(same, ALL), isPaused(same, ALL)]).toEqual([0.5, false]);
-    expect(ordersTo(same, ALL, ({ factor }) => factor * 1.1)).toEqual([{ order: 'scale', group: '*', factor: 0.55 }]);
-    expect(ordersTo(same, 'b', () => 0)).toEqual([{ order: 'scale', group: 'b', factor: 0 }]);
+    expect([selectedFactor(same, ALL_GROUPS_CHOICE), isPaused(same, ALL_GROUPS_CHOICE)]).toEqual([0.5, false]);
+    expect(scaleCommands(same, ALL_GROUPS_CHOICE, ({ factor }) => factor * 1.1)).toEqual([{ order: 'scale', group: '*', factor: 0.55 }]);
+    expect(scaleCommands(same, 'b', () => 0)).toEqual([{ order: 'scale', group: 'b', factor: 0 }]);
   });
 
   it('that differ are preserved across a global pause and resume', () => {
     const scales = [at('*', 0.5, 1), at('a', 3, 2)];
     const before = factorsOf(['a', 'b'], scales);
-    expect(factorOf(before, ALL)).toBe(null);
-    const pause = ordersTo(before, ALL, () => 0);
+    expect(selectedFactor(before, ALL_GROUPS_CHOICE)).toBe(null);
+    const pause = scaleCommands(before, ALL_GROUPS_CHOICE, () => 0);
     const paused = factorsOf(['a', 'b'], [...scales, ...pause.map(({ group, factor }) => at(group, factor, 3))]);
-    expect(pause.reduce<readonly GroupFactor[]>(afterOrder, before), "the page's optimistic state").toEqual(paused);
-    expect([isPaused(paused, ALL), isPaused(paused, 'a'), factorOf(paused, ALL)]).toEqual([true, true, 0]);
-    const orders = ordersTo(paused, ALL, ({ resumeFactor }) => resumeFactor);
+    expect(pause.reduce<readonly GroupFactor[]>(factorsAfterCommand, before), "the page's optimistic state").toEqual(paused);
+    expect([isPaused(paused, ALL_GROUPS_CHOICE), isPaused(paused, 'a'), selectedFactor(paused, ALL_GROUPS_CHOICE)]).toEqual([
+      true,
+      true,
+      0,
+    ]);
+    const orders = scaleCommands(paused, ALL_GROUPS_CHOICE, ({ resumeFactor }) => resumeFactor);
     expect(orders.map(({ group, factor }) => [group, factor])).toEqual([
       ['a', 3],
       ['b', 0.5],
@@ -97,10 +107,10 @@ describe('factors', () => {
   });
 
   it('are clamped to their limits, and no command is sent without groups', () => {
-    expect(ordersTo(factorsOf(['a'], []), ALL, () => 1000)).toMatchObject([{ factor: 100 }]);
-    expect(ordersTo(factorsOf(['a'], []), ALL, () => -1)).toMatchObject([{ factor: 0 }]);
-    expect(ordersTo([], ALL, () => 1)).toEqual([]);
-    expect(isPaused([], ALL)).toBe(false);
+    expect(scaleCommands(factorsOf(['a'], []), ALL_GROUPS_CHOICE, () => 1000)).toMatchObject([{ factor: 100 }]);
+    expect(scaleCommands(factorsOf(['a'], []), ALL_GROUPS_CHOICE, () => -1)).toMatchObject([{ factor: 0 }]);
+    expect(scaleCommands([], ALL_GROUPS_CHOICE, () => 1)).toEqual([]);
+    expect(isPaused([], ALL_GROUPS_CHOICE)).toBe(false);
   });
 });
 
@@ -108,7 +118,7 @@ describe('instances in the form', () => {
   it.each(['aws:us-east-1:c7i.large=10', 'gce:europe-west1/europe-west1-b:e2-standard-4,e2-standard-2=5@spot+', 'local:eu:c1=1@spot'])(
     'round-trip as --on values: %s',
     (word) => {
-      expect(onWord(placementOf(word))).toBe(word);
+      expect(formatOnArgument(parsePlacementRow(word))).toBe(word);
     },
   );
 
@@ -126,22 +136,22 @@ describe('instances in the form', () => {
     });
     fc.assert(
       fc.property(request, (asked) => {
-        expect(requestOf(machinesOf(asked))).toEqual(asked);
+        expect(toInstancesRequest(toInstancesForm(asked))).toEqual(asked);
       }),
     );
     const mix = { on: [], mix: ['aws:us-east-1', 'gce:us-central1'], spotSharePercent: 30, host: 'h', maxCostUsd: null };
-    expect(requestOf(machinesOf(mix))).toEqual(mix);
-    expect(requestOf(machinesOf(undefined))).toBe(undefined);
+    expect(toInstancesRequest(toInstancesForm(mix))).toEqual(mix);
+    expect(toInstancesRequest(toInstancesForm(undefined))).toBe(undefined);
   });
 
   it('that are incomplete are omitted', () => {
     const half = {
-      ...nowhereElse,
+      ...localOnly,
       where: 'on' as const,
-      on: [{ ...placementOf('aws:us-east-1:c7i.large=1'), region: ' ' }],
+      on: [{ ...parsePlacementRow('aws:us-east-1:c7i.large=1'), region: ' ' }],
       maxCostUsd: 'much',
     };
-    expect(requestOf(half)).toEqual({ on: [], mix: [], spotSharePercent: 0, host: null, maxCostUsd: null });
+    expect(toInstancesRequest(half)).toEqual({ on: [], mix: [], spotSharePercent: 0, host: null, maxCostUsd: null });
   });
 });
 
@@ -155,5 +165,5 @@ it.each<[number, readonly string[], number | undefined, boolean]>([
   [5, [], 6, true],
 ])('a launch of %d USD, with unknown costs %j and %s confirmed', (totalUsd, missing, agreedUsd, isAgreed) => {
   const cost: CostView = { vendors: [], totalUsd, worstUsd: totalUsd, usdPerHour: 0, runMs: 0, missing, notes: [], lines: [] };
-  expect(disagreement(cost, agreedUsd)?.code ?? null).toBe(isAgreed ? null : 'QUILT_COST_AGREE');
+  expect(checkAcceptedCost(cost, agreedUsd)?.code ?? null).toBe(isAgreed ? null : 'QUILT_COST_AGREE');
 });

@@ -2,25 +2,25 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type AssignmentFold, assignmentOf, chainOf } from '../../node/core/chain.ts';
-import type { Facts } from '../../node/core/facts.ts';
+import { type AssignmentState, assignmentOf, chainOf } from '../../node/core/chain.ts';
+import type { LogFacts } from '../../node/core/facts.ts';
 import { coordinatorsIn } from '../../node/core/leadership.ts';
 import type { Entry } from '../../node/core/messages.ts';
 import { majority } from '../../node/core/quorum.ts';
 import type { NodeLossPolicy } from '../../node/plan/plan-types.ts';
 import { SEED } from '../support/core-arbitraries.ts';
-import { createScribe, factsOf, type Scribe } from '../support/scribe.ts';
+import { createLogBuilder, factsOf, type LogBuilder } from '../support/scribe.ts';
 import { planOf, shardOf } from '../support/story.ts';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];
 
-function chainIn(facts: Facts) {
+function chainIn(facts: LogFacts) {
   const coordinator = [...coordinatorsIn(facts, 'a').values()].at(-1) ?? null;
   return { coordinator, chain: chainOf(facts, 'a', coordinator) };
 }
 
-function sealedSwarm(): { scribe: Scribe; roster: Entry } {
-  const scribe = createScribe();
+function sealedSwarm(): { scribe: LogBuilder; roster: Entry } {
+  const scribe = createLogBuilder();
   for (const node of NODES) scribe.hello(node);
   const manifest = scribe.manifest('a');
   return { scribe, roster: scribe.roster('a', 1, scribe.found('a', NODES), manifest, NODES) };
@@ -41,7 +41,7 @@ describe('a majority', () => {
 
 describe('the coordinator', () => {
   it('is the founder at first, and no other node', () => {
-    const scribe = createScribe();
+    const scribe = createLogBuilder();
     scribe.elect(1, 'b', ['b', 'c', 'd', 'e']);
     expect(chainIn(factsOf(scribe.entries)).coordinator).toBeNull();
     scribe.elect(2, 'a', ['a']);
@@ -163,7 +163,7 @@ describe('the assignment', () => {
   const plan = planOf(Array.from({ length: 12 }, (_, id) => shardOf(id, { costMillicores: 100, startMs: id * 1000 })));
 
   /** Builds a log in which nodes are lost and return as `turns` specifies, one decision each. */
-  function history(turns: readonly { node: number; back: boolean }[]): Scribe {
+  function history(turns: readonly { node: number; back: boolean }[]): LogBuilder {
     const { scribe, roster } = sealedSwarm();
     let last: Entry = roster;
     const lost = new Set<string>();
@@ -185,7 +185,7 @@ describe('the assignment', () => {
         const whole = chainIn(factsOf(history(draws).entries)).chain;
         if (whole === null) throw new Error('expected a complete chain');
         const { assignment } = assignmentOf(plan, whole, policy, null);
-        let fold: AssignmentFold | null = null;
+        let fold: AssignmentState | null = null;
         for (let length = 1; length <= whole.length; length++) {
           fold = assignmentOf(plan, { ...whole, decisions: whole.decisions.slice(0, length), length }, policy, fold);
         }

@@ -6,27 +6,27 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { createDirStore } from '../../node/adapters/dir-store.ts';
-import type { FoldOptions } from '../../node/commands/parts/fold-run.ts';
+import type { AggregateRunOptions } from '../../node/commands/parts/fold-run.ts';
 import { openRun } from '../../node/commands/parts/open-run.ts';
 import { programVersion } from '../../node/commands/parts/program-version.ts';
 import { readFacts } from '../../node/commands/parts/rebuild-report.ts';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
-import { analyze } from '../../node/report/analysis/analyze.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
+import { analyzeRun } from '../../node/report/analysis/analyze.ts';
 import { mergeWindows } from '../../node/report/merge-windows.ts';
-import type { Watcher } from '../../node/report/run-fold.ts';
+import type { WindowWatcher } from '../../node/report/run-fold.ts';
 import { meetingRows } from '../../node/report/session-rows.ts';
 import { encodeWindow } from '../../node/report/window-codec.ts';
-import { CheckpointKeeper, type CheckpointKeeperInit } from '../../node/runtime/checkpoint-keeper.ts';
+import { Checkpointer, type CheckpointerInit } from '../../node/runtime/checkpoint-keeper.ts';
 import { createNodeArtifacts, OWN_WINDOWS } from '../../node/runtime/node-artifacts.ts';
 import { RUN_FILES, windowRecord } from '../../node/runtime/run-folder.ts';
-import { createHandClock } from '../support/hand-clock.ts';
+import { createManualRuntimeClock } from '../support/hand-clock.ts';
 import { sampleFacts } from '../support/sample-run.ts';
 import { framed, MERGE_ALL } from '../support/swarm-windows.ts';
 import { makeWindow } from '../support/windows.ts';
 
 let root: string;
 const pathOf = (name = ''): string => join(root, 'seed', name);
-const clock = createHandClock();
+const clock = createManualRuntimeClock();
 const log = { info: () => {}, warn: vi.fn(), error: () => {}, flush: () => {}, tail: () => [] };
 const sample = sampleFacts({ t0SwarmMs: 1000, endSwarmMs: 41_000, seconds: 40, missing: [], events: [] });
 const [anna, bert] = ['a', 'b'].map((node) => ({ ...sample.nodes[1], node, name: node, labels: { region: node }, windowLast: 40 }));
@@ -58,10 +58,10 @@ const all = Array.from({ length: 80 }, (_, index) => {
 const append = (some: typeof all, path = pathOf(RUN_FILES.windows)): void =>
   appendFileSync(path, Buffer.concat(some.map(({ record }) => record)));
 
-async function coordinate(first: typeof all, init: Partial<CheckpointKeeperInit> = {}) {
+async function coordinate(first: typeof all, init: Partial<CheckpointerInit> = {}) {
   const aggregate = createAggregate(readFacts(pathOf()).terms.rules);
   const runFolder = { path: pathOf(), flush: () => {} };
-  const keeper = new CheckpointKeeper({
+  const keeper = new Checkpointer({
     clock,
     log,
     runFolder,
@@ -72,7 +72,7 @@ async function coordinate(first: typeof all, init: Partial<CheckpointKeeperInit>
     ...init,
   });
   const add = (some: typeof all): void => {
-    for (const { node, window } of some) if (absorb(aggregate, node, window) === 'absorbed') keeper.add(node, window);
+    for (const { node, window } of some) if (addWindowToAggregate(aggregate, node, window) === 'absorbed') keeper.add(node, window);
     append(some);
   };
   // The first window arrives before the metric sources are loaded.
@@ -83,21 +83,21 @@ async function coordinate(first: typeof all, init: Partial<CheckpointKeeperInit>
 }
 const finished = async (...given: Parameters<typeof coordinate>): Promise<void> => (await coordinate(...given)).keeper.finish();
 
-async function read(options: FoldOptions = {}, where = pathOf()) {
-  let told = '';
+async function read(options: AggregateRunOptions = {}, where = pathOf()) {
+  let stderrText = '';
   const stderr = vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
-    told += text;
+    stderrText += text;
     return true;
   });
   const run = await openRun(where, {}, options).finally(() => stderr.mockRestore());
   if (!run.ok) throw new Error(run.problems[0]?.message);
-  return { run: run.value, resumed: run.value.windowsResumed, told };
+  return { run: run.value, resumed: run.value.windowsResumed, told: stderrText };
 }
 
 async function expectAsRaw(resumed: number, where = pathOf()): Promise<void> {
   const [quick, raw] = [await read({}, where), await read({ raw: true }, where)];
   expect([quick.resumed, quick.told, raw.resumed]).toEqual([resumed, '', 0]);
-  expect(analyze(quick.run, quick.run.details)).toEqual(analyze(raw.run, raw.run.details));
+  expect(analyzeRun(quick.run, quick.run.details)).toEqual(analyzeRun(raw.run, raw.run.details));
   expect(quick.run.watched).toEqual(raw.run.watched);
 }
 
@@ -126,7 +126,7 @@ describe('merged windows yield the same analysis as raw windows', () => {
     writeFileSync(pathOf(RUN_FILES.windows), Buffer.concat(some.map(({ node, frame }) => windowRecord(node, frame))));
   async function analysisOf(where = pathOf()) {
     const { run } = await read({}, where);
-    const { summary, ...analysis } = analyze(run, run.details);
+    const { summary, ...analysis } = analyzeRun(run, run.details);
     return { ...analysis, summary: { ...summary, files: [], artifacts: null, verdict: summary.verdict.exit }, watched: run.watched };
   }
   async function rawAnalysis() {
@@ -199,11 +199,11 @@ describe('a checkpoint is rejected', () => {
     ['different locations', () => writeFacts({ nodes: [anna, { ...bert, labels: {} }] })],
     ['different locations', () => writeFacts({ types: [] })],
     ['when the run had none', () => writeFacts({ t0SwarmMs: 9000 })],
-  ])('%s (%#)', async (why, spoil) => {
+  ])('%s (%#)', async (why, invalidate) => {
     await finished(few);
-    spoil();
-    const { told, resumed } = await read();
-    expect(told).toContain(why);
+    invalidate();
+    const { told: stderrText, resumed } = await read();
+    expect(stderrText).toContain(why);
     expect(resumed).toBe(0);
   });
 
@@ -219,7 +219,7 @@ describe('a checkpoint is rejected', () => {
   });
 
   it('once, if the reader needs additional watcher state', async () => {
-    const watcher: Watcher<number[]> = {
+    const watcher: WindowWatcher<number[]> = {
       name: 'numbers',
       watch: (state = []) => ({ state, onWindow: (_node, { number }) => state.push(number) }),
     };

@@ -1,8 +1,8 @@
 // Tests coercion of human-written numbers and load levels in scenarios.
 
 import { describe, expect, it } from 'vitest';
-import { numberIn } from '../../scenarios/coerce.ts';
-import { readSource } from '../../scenarios/source-map.ts';
+import { parseLenientNumber } from '../../scenarios/coerce.ts';
+import { parseYamlSource } from '../../scenarios/source-map.ts';
 import { filesOf, parsed, problemLines } from '../support/scenarios.ts';
 
 it.each([
@@ -21,7 +21,7 @@ it.each([
   ['ten', undefined],
   ['', undefined],
 ])('%j is %s', (text, value) => {
-  expect(numberIn(text)).toBe(value);
+  expect(parseLenientNumber(text)).toBe(value);
 });
 
 const scenario = (load: string): string =>
@@ -46,7 +46,7 @@ describe('a load', () => {
 
 it('warns about YAML numbers that the author probably did not intend', () => {
   const json = '{ pin: 0471, phone: +49171, release: 1.10, price: 1.5, hour: 10 }';
-  const source = readSource(`load: { endpoints: 1.000, rate: 0.50 }\njson: ${json}\n`, 'scenario.yaml');
+  const source = parseYamlSource(`load: { endpoints: 1.000, rate: 0.50 }\njson: ${json}\n`, 'scenario.yaml');
   expect(source.ok && source.value.notes.map(({ message, hint }) => `${message}: ${hint}`)).toEqual([
     '1.000 is the number 1: write 1000 for thousands',
     "0471 is the number 471: quote it to keep '0471'",

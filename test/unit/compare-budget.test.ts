@@ -4,8 +4,8 @@
 import { describe, expect, it } from 'vitest';
 import { keyedRng } from '../../node/base/rng.ts';
 import { parseBudget, parseBudgets } from '../../node/report/compare-budget.ts';
-import { type BudgetsInit, judgeBudgets } from '../../node/report/compare-judge.ts';
-import { createHistogram, record, UNITS_PER_VALUE, valueAtPercentile } from '../../node/report/histogram.ts';
+import { type BudgetsInit, evaluateBudgets } from '../../node/report/compare-judge.ts';
+import { createHistogram, recordInHistogram, UNITS_PER_VALUE, valueAtPercentile } from '../../node/report/histogram.ts';
 import { summarize } from '../../node/report/summary.ts';
 import type { RequestSummary, Summary, Verdict } from '../../node/report/summary-types.ts';
 import { requestPairs } from '../../node/report/view/run-pairs.ts';
@@ -16,21 +16,21 @@ const sample = summarize(sampleAggregate(), sampleFacts());
 const PASSED: Verdict = { verdict: 'pass', exit: 'pass', exitCode: 0, reasons: [] };
 const run: Summary = { ...sample, verdict: PASSED };
 
-function judged(texts: readonly string[], changes: Partial<BudgetsInit> = {}) {
+function evaluate(texts: readonly string[], changes: Partial<BudgetsInit> = {}) {
   const budgets = texts.map((text) => {
     const parsed = parseBudget(text);
     if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
     return parsed.value;
   });
   const { first = run, second = run } = changes;
-  return judgeBudgets({ first, second, budgets, worseMax: null, pairs: requestPairs(first, second), types: SAMPLE_TYPES, ...changes });
+  return evaluateBudgets({ first, second, budgets, worseMax: null, pairs: requestPairs(first, second), types: SAMPLE_TYPES, ...changes });
 }
 const value = <T>(result: { ok: true; value: T } | { ok: false; problems: readonly unknown[] }): T => {
   if (!result.ok) throw new Error(JSON.stringify(result.problems));
   return result.value;
 };
 const states = (texts: readonly string[], changes: Partial<BudgetsInit> = {}) =>
-  value(judged(texts, changes)).results.map(({ state }) => state);
+  value(evaluate(texts, changes)).results.map(({ state }) => state);
 
 describe('budget syntax', () => {
   it.each<[string, object]>([
@@ -76,13 +76,16 @@ describe('a budget', () => {
       'checks{check:status is 200}: rate>-0%',
     ];
     expect(new Set(states(texts))).toEqual(new Set(['pass']));
-    expect(value(judged([], { worseMax: 0 })).results.length).toBeGreaterThan(3);
+    expect(value(evaluate([], { worseMax: 0 })).results.length).toBeGreaterThan(3);
   });
 
   it('reports misspelled metrics and statistics that a summary lacks', () => {
-    expect(judged(['http_req_duraton: p95<+1%'])).toMatchObject({ ok: false, problems: [{ hint: 'did you mean http_req_duration?' }] });
-    expect(judged(['http_req_duration: p(99.9)<+1%'])).toMatchObject({ ok: false, problems: [{ hint: expect.stringContaining('p(99)') }] });
-    expect(judged(['http_req_duration: rate<+1%'])).toMatchObject({ ok: false, problems: [{ code: 'QUILT_THRESHOLD_AGGREGATION' }] });
+    expect(evaluate(['http_req_duraton: p95<+1%'])).toMatchObject({ ok: false, problems: [{ hint: 'did you mean http_req_duration?' }] });
+    expect(evaluate(['http_req_duration: p(99.9)<+1%'])).toMatchObject({
+      ok: false,
+      problems: [{ hint: expect.stringContaining('p(99)') }],
+    });
+    expect(evaluate(['http_req_duration: rate<+1%'])).toMatchObject({ ok: false, problems: [{ code: 'QUILT_THRESHOLD_AGGREGATION' }] });
   });
 
   it('counts errors and failed endpoints, and treats a missing counter as zero', () => {
@@ -103,14 +106,14 @@ describe('a budget', () => {
     ['http_req_duration: max<+1%', 'percentile'],
     ['fault_recovery: p95<+1%', 'threshold'],
   ])('rejects %s instead of reporting a regression', (text, hint) => {
-    expect(judged([text])).toMatchObject({ ok: false, problems: [{ hint: expect.stringContaining(hint) }] });
+    expect(evaluate([text])).toMatchObject({ ok: false, problems: [{ hint: expect.stringContaining(hint) }] });
   });
 
   it('is not met by a metric without samples', () => {
-    const verdict = value(judged(['http_req_duration{group:nobody}: p95<+10%']));
+    const verdict = value(evaluate(['http_req_duration{group:nobody}: p95<+10%']));
     expect(verdict).toMatchObject({ exit: 'thresholdFailed', results: [{ state: 'no-samples' }] });
     const others = (name: string): Summary => ({ ...run, requests: { leftOut: 0, rows: [row(name, 100, () => 1)] } });
-    expect(judged([], { first: others('a'), second: others('b'), worseMax: 0.1 })).toMatchObject({ ok: false });
+    expect(evaluate([], { first: others('a'), second: others('b'), worseMax: 0.1 })).toMatchObject({ ok: false });
   });
 
   it.each<[string, Verdict['reasons'][number]['level'], Verdict['exit'], Verdict['exit']]>([
@@ -121,7 +124,7 @@ describe('a budget', () => {
   ])('against a run with the reason %s', (code, level, exit, expected) => {
     const verdict = { verdict: 'fail', exit, exitCode: 99, reasons: [{ code, level, message: 'why' }] } as const;
     const second = { ...run, verdict };
-    const found = value(judged(['http_req_duration: p95<+10%'], { second }));
+    const found = value(evaluate(['http_req_duration: p95<+10%'], { second }));
     expect(found.exit).toBe(expected);
     expect(found.obstacles).toEqual(expected === 'pass' ? [] : ['the second run is not a complete measurement: why']);
   });
@@ -130,7 +133,7 @@ describe('a budget', () => {
 /** Builds a request row from `count` samples. */
 function row(name: string, count: number, sampleOf: () => number, failed = 0): RequestSummary {
   const histogram = createHistogram();
-  for (let index = 0; index < count; index++) record(histogram, sampleOf());
+  for (let index = 0; index < count; index++) recordInHistogram(histogram, sampleOf());
   const at = (percentile: number): number => valueAtPercentile(histogram, percentile);
   const max = histogram.maxUnits / UNITS_PER_VALUE;
   return { name, type: 'http', group: null, count, ratePerS: 1, failed, p50: at(50), p95: at(95), p99: at(99), max };
@@ -141,11 +144,11 @@ describe('sampling noise', () => {
   /** Returns the fraction of run pairs that exceed a budget of 10 % when the second run's latency is `slower` times as high. */
   function failing(count: number, slower: number): number {
     const rng = keyedRng(11, count, Math.round(slower * 10));
-    const answer = (): number => 100 * Math.exp((rng.float() + rng.float() + rng.float() + rng.float() - 2) * 0.9);
+    const latency = (): number => 100 * Math.exp((rng.float() + rng.float() + rng.float() + rng.float() - 2) * 0.9);
     let failed = 0;
     for (let pair = 0; pair < PAIRS; pair++) {
-      const pairs = [[row('a', count, answer), row('a', count, () => slower * answer())]] as const;
-      const { results } = value(judged([], { pairs, worseMax: 0.1 }));
+      const pairs = [[row('a', count, latency), row('a', count, () => slower * latency())]] as const;
+      const { results } = value(evaluate([], { pairs, worseMax: 0.1 }));
       if (results.some(({ state }) => state === 'fail')) failed += 1;
     }
     return failed / PAIRS;
@@ -165,7 +168,10 @@ describe('sampling noise', () => {
 
   it('is reported', () => {
     const pairs = [[row('a', 100, () => 5), row('a', 100, () => 5, 1)]] as const;
-    expect(value(judged([], { pairs, worseMax: 0.1 }))).toMatchObject({ exit: 'pass', results: [{ state: 'chance' }, { state: 'pass' }] });
+    expect(value(evaluate([], { pairs, worseMax: 0.1 }))).toMatchObject({
+      exit: 'pass',
+      results: [{ state: 'chance' }, { state: 'pass' }],
+    });
   });
 });
 
@@ -176,22 +182,22 @@ describe('a request that only one run made', () => {
     requests: { leftOut: 0, rows },
   });
   const both = row('a', 100, () => 5);
-  const judgedRows = (first: Summary, second: Summary) =>
-    value(judged([], { first, second, worseMax: 0.1 })).results.filter(({ what }) => what.startsWith('b'));
+  const evaluatedRows = (first: Summary, second: Summary) =>
+    value(evaluate([], { first, second, worseMax: 0.1 })).results.filter(({ what }) => what.startsWith('b'));
 
   it('is worse when it is new and fails', () => {
     const first = withRows([both]);
-    expect(judgedRows(first, withRows([both, row('b', 50, () => 5)]))).toEqual([]);
-    expect(judgedRows(first, withRows([both, row('b', 50, () => 5, 50)]))).toMatchObject([
+    expect(evaluatedRows(first, withRows([both, row('b', 50, () => 5)]))).toEqual([]);
+    expect(evaluatedRows(first, withRows([both, row('b', 50, () => 5, 50)]))).toMatchObject([
       { what: 'b failed', first: 0, second: 1, state: 'fail' },
     ]);
   });
 
   it('is reported as missing when the same scenario no longer makes it', () => {
     const first = withRows([both, row('b', 50, () => 5)]);
-    expect(judgedRows(first, withRows([both]))).toMatchObject([{ what: 'b failed', second: null, state: 'no-samples' }]);
-    expect(judgedRows(first, withRows([both], { planHash: 'another' }))).toEqual([]);
-    expect(judgedRows(withRows([both, row('b', 3, () => 5)]), withRows([both]))).toEqual([]);
+    expect(evaluatedRows(first, withRows([both]))).toMatchObject([{ what: 'b failed', second: null, state: 'no-samples' }]);
+    expect(evaluatedRows(first, withRows([both], { planHash: 'another' }))).toEqual([]);
+    expect(evaluatedRows(withRows([both, row('b', 3, () => 5)]), withRows([both]))).toEqual([]);
   });
 });
 
@@ -201,7 +207,7 @@ it('lists exceeded budgets first, with the size of the change', () => {
     requests: { leftOut: 0, rows: [row('fast', 900, () => 9), row('slow\u001b[2J', 900, () => 50 * factor)] },
   });
   const [first, second] = [slow(1), slow(2)];
-  const budget = value(judged([], { first, second, worseMax: 0.1 }));
+  const budget = value(evaluate([], { first, second, worseMax: 0.1 }));
   const lines = renderComparison(first, second, { color: false, columns: 110 }, budget).map((line) => line.trim().replace(/ +/g, ' '));
   expect(lines.slice(1, 4)).toEqual([
     'FAIL 1 of 4 over the budget, worst is slow\ufffd[2J p(95): +100 % exit 99',

@@ -4,27 +4,27 @@
 import { expect, it } from 'vitest';
 import { baselineText, parseRun } from '../../node/commands/parts/compared-run.ts';
 import { parseBudget } from '../../node/report/compare-budget.ts';
-import { confidenceOf, intervalOf } from '../../node/report/compare-interval.ts';
-import { judgeBudgets } from '../../node/report/compare-judge.ts';
+import { confidenceIntervalOf, confidenceOf } from '../../node/report/compare-interval.ts';
+import { evaluateBudgets } from '../../node/report/compare-judge.ts';
 import { createProfiler } from '../../node/report/compare-profile.ts';
 import { type ComparedRun, compareRuns, gateIntervals } from '../../node/report/compare-runs.ts';
-import { createHistogram, encode, extremesOf, record } from '../../node/report/histogram.ts';
+import { createHistogram, encodeHistogram, extremesOf, recordInHistogram } from '../../node/report/histogram.ts';
 import { comparePage } from '../../node/report/page/compare-page.ts';
 import type { Series } from '../../node/report/stats-types.ts';
-import { studentT } from '../../node/report/student.ts';
+import { criticalT } from '../../node/report/student.ts';
 import { isDifferent } from '../../node/report/view/differences.ts';
 import { coverageOf } from '../../tools/bench/regression-power/coverage.ts';
-import { HEALTH, madeRun, TYPES } from '../../tools/bench/regression-power/made-run.ts';
+import { HEALTH, syntheticRun, TYPES } from '../../tools/bench/regression-power/made-run.ts';
 
-const base = madeRun({ seed: 1, seconds: 48, wander: 0 });
-const slower = madeRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 1.3 });
+const base = syntheticRun({ seed: 1, seconds: 48, wander: 0 });
+const slower = syntheticRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 1.3 });
 const found = (first: ComparedRun, second: ComparedRun, key: string) =>
   compareRuns(first, second).differences.find((each) => each.key === key);
 
 function gate(first: ComparedRun, second: ComparedRun, text: string) {
   const budget = parseBudget(text);
   const runs = { first: first.summary, second: second.summary, intervals: gateIntervals(first, second) };
-  const judged = judgeBudgets({
+  const judged = evaluateBudgets({
     ...runs,
     aggregates: [first.aggregate, second.aggregate],
     budgets: budget.ok ? [budget.value] : [],
@@ -43,7 +43,7 @@ it.each([
   [0.001, 16, 4.015],
   [0.05, 1000, 1.962],
 ])('computes the t quantile for alpha %f and %i degrees of freedom', (risk, degrees, t) => {
-  expect(studentT(risk, degrees)).toBeCloseTo(t, 3);
+  expect(criticalT(risk, degrees)).toBeCloseTo(t, 3);
 });
 
 it('treats a ramp as noise only if the other run has none', () => {
@@ -53,9 +53,9 @@ it('treats a ramp as noise only if the other run has none', () => {
     above: 0,
     pulls: Array.from({ length: 24 }, (_, at) => (at - 11.5) * slope),
   });
-  const rule = { ...confidenceOf(0.05, 60_000), isShare: false, isGate: false };
-  expect(intervalOf(ramp(100, 1), ramp(110, 1.1), rule).low).toBeCloseTo(10);
-  expect(intervalOf(ramp(100, 0), ramp(110, 1.1), rule).low).toBeLessThan(0);
+  const rule = { ...confidenceOf(0.05, 60_000), isRate: false, isGate: false };
+  expect(confidenceIntervalOf(ramp(100, 1), ramp(110, 1.1), rule).low).toBeCloseTo(10);
+  expect(confidenceIntervalOf(ramp(100, 0), ramp(110, 1.1), rule).low).toBeLessThan(0);
 });
 
 it('finds the request that became slower, with the true change inside the interval', () => {
@@ -69,8 +69,8 @@ it('finds the request that became slower, with the true change inside the interv
 });
 
 it('accounts for a drifting target, which misleads intervals based on counts', () => {
-  const first = madeRun({ seed: 3, seconds: 48, wander: 0, slowerAt: (second) => 1 + 0.2 * Math.sin(second / 5) });
-  const second = madeRun({ seed: 4, seconds: 48, wander: 0, slowerAt: (at) => 1.25 - 0.2 * Math.sin(at / 5) });
+  const first = syntheticRun({ seed: 3, seconds: 48, wander: 0, slowerAt: (second) => 1 + 0.2 * Math.sin(second / 5) });
+  const second = syntheticRun({ seed: 4, seconds: 48, wander: 0, slowerAt: (at) => 1.25 - 0.2 * Math.sin(at / 5) });
   const budget = 'http_req_duration{name:buy}: med<+2%';
   expect([found(first, second, 'http:buy p50')?.verdict, gate(first, second, budget)?.state]).toEqual(['cannot tell', 'chance']);
   const bare = { ...first, profile: null };
@@ -79,7 +79,7 @@ it('accounts for a drifting target, which misleads intervals based on counts', (
 });
 
 it('does not excuse a stall as noise', () => {
-  const stalled = madeRun({ seed: 5, seconds: 48, wander: 0, slowerAt: (second) => (second >= 30 && second < 34 ? 10 : 1) });
+  const stalled = syntheticRun({ seed: 5, seconds: 48, wander: 0, slowerAt: (second) => (second >= 30 && second < 34 ? 10 : 1) });
   expect(gate(base, stalled, 'http_req_duration{name:buy}: p(95)<+10%')).toMatchObject({ state: 'fail', interval: {} });
 });
 
@@ -96,8 +96,8 @@ it('reports a different scenario on the page, with its name escaped', () => {
 });
 
 it('does not let a stall in the baseline excuse a run that is slower throughout', () => {
-  const stalled = madeRun({ seed: 1, seconds: 48, wander: 0, slowerAt: (second) => (second >= 30 && second < 32 ? 10 : 1) });
-  const tripled = madeRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 3 });
+  const stalled = syntheticRun({ seed: 1, seconds: 48, wander: 0, slowerAt: (second) => (second >= 30 && second < 32 ? 10 : 1) });
+  const tripled = syntheticRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 3 });
   const states = [tripled, base].map((second) => gate(stalled, second, 'http_req_duration{name:buy}: p(95)<+10%')?.state);
   expect(states).toEqual(['fail', 'pass']);
 });
@@ -117,7 +117,7 @@ it('keeps the coverage of its intervals when the target drifts slowly', () => {
 });
 
 it('compares a gauge by its time average, even below zero, unless the baseline lacks it', () => {
-  const queued = (level: number) => madeRun({ seed: 1, seconds: 12, queueAt: (second) => level + (second % 2) });
+  const queued = (level: number) => syntheticRun({ seed: 1, seconds: 12, queueAt: (second) => level + (second % 2) });
   const [short, long, owing] = [queued(50), queued(80), queued(-20)];
   expect(found(short, long, 'queue avg')).toMatchObject({ first: 50.5, second: 80.5, verdict: 'changed', method: 'windows' });
   expect(found(owing, owing, 'queue avg')?.verdict).toBe('same');
@@ -128,8 +128,8 @@ it('compares a gauge by its time average, even below zero, unless the baseline l
 
 function trend(metric: string, value: number, tags = {}): Series {
   const histogram = createHistogram();
-  while (histogram.count < 20) record(histogram, value);
-  return { metric, tags, data: { kind: 'trend', histogram: encode(histogram), ...extremesOf(histogram) } };
+  while (histogram.count < 20) recordInHistogram(histogram, value);
+  return { metric, tags, data: { kind: 'trend', histogram: encodeHistogram(histogram), ...extremesOf(histogram) } };
 }
 
 it.each([
@@ -137,7 +137,7 @@ it.each([
   ['call_mos{codec:opus}: p(99.9)>-5%', 4, 'pass'],
 ])('evaluates %s from the windows, and rejects it without them', (budget, value, state) => {
   const calls = (mos: number) =>
-    madeRun({ seed: 1, seconds: 2, seriesAt: () => [trend('sip_mos', 4, { codec: 'opus' }), trend('h323_mos', mos)] });
+    syntheticRun({ seed: 1, seconds: 2, seriesAt: () => [trend('sip_mos', 4, { codec: 'opus' }), trend('h323_mos', mos)] });
   expect(gate(calls(4), calls(2), budget)).toMatchObject({ second: expect.closeTo(value), state });
   const { aggregate: _, ...baseline } = calls(4);
   expect(gate(baseline, calls(2), budget)).toBeUndefined();
@@ -153,7 +153,7 @@ it('does not mistake idle seconds or the short last window for unsteady throughp
 });
 
 it('ranks an outage as the worst difference, and its absence as better', () => {
-  const down = madeRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 2, isDownAt: (second) => second >= 20 && second < 29 });
+  const down = syntheticRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 2, isDownAt: (second) => second >= 20 && second < 29 });
   expect(compareRuns(base, down).differences[0]).toMatchObject({ key: 'http:buy share', verdict: 'worse' });
   expect(found(down, base, 'http:buy share')?.verdict).toBe('better');
   const { first, interval } = found(base, down, 'http:list share')!;
@@ -161,14 +161,14 @@ it('ranks an outage as the worst difference, and its absence as better', () => {
 });
 
 it('does not count fast failures as better latency', () => {
-  const failing = madeRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 0.1, isDownAt: () => true });
+  const failing = syntheticRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 0.1, isDownAt: () => true });
   const { differences, notes } = compareRuns(base, failing);
   expect(differences.filter(({ verdict }) => verdict === 'better')).toEqual([]);
   expect(notes.join()).toContain('more requests failed');
 });
 
 it("does not attribute the generator's lateness to the target, or excuse more than it explains", () => {
-  const late = (latenessMs: number, factor: number) => madeRun({ seed: 1, seconds: 12, latenessMs, slowerAt: () => factor });
+  const late = (latenessMs: number, factor: number) => syntheticRun({ seed: 1, seconds: 12, latenessMs, slowerAt: () => factor });
   const [first, second] = [late(5, 1), late(80, 1.3)];
   expect([second, late(80, 3)].map((run) => found(first, run, 'http:buy p50')?.verdict)).toEqual(['cannot tell', 'worse']);
   expect(compareRuns(first, second).notes.join()).toContain('p99 80.0 ms against 5.00 ms');
@@ -179,6 +179,6 @@ it.each([
   [8, 'worse'],
 ])('rates slower joins within %i s as: %s', (seconds, verdict) => {
   const joining = (ms: number) =>
-    madeRun({ seed: 1, seconds: 12, seriesAt: (at) => (at < seconds ? [trend('ep_join_duration', ms)] : []) });
+    syntheticRun({ seed: 1, seconds: 12, seriesAt: (at) => (at < seconds ? [trend('ep_join_duration', ms)] : []) });
   expect(found(joining(60), joining(130), 'ep_join_duration p50')?.verdict).toBe(verdict);
 });

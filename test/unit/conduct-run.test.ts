@@ -3,7 +3,7 @@
 
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Seed } from '../../node/commands/parts/compose-seed.ts';
-import { conductRun, type MadeNodes } from '../../node/commands/parts/conduct-run.ts';
+import { driveRun, type ManagedNodes } from '../../node/commands/parts/conduct-run.ts';
 import { openNodeConsole } from '../../node/commands/parts/node-console.ts';
 import { makeSwarm } from '../../node/commands/parts/operator.ts';
 import type { PreparedRun } from '../../node/commands/parts/prepare-run.ts';
@@ -12,14 +12,14 @@ import { exitOfSignal } from '../../node/core/node.ts';
 import type { NodeExit } from '../../node/runtime/node-contract.ts';
 
 const NAMES = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-let said: string;
+let stderrText: string;
 let before: Map<string, readonly unknown[]>;
 beforeEach(() => {
   vi.useFakeTimers();
-  said = '';
+  stderrText = '';
   before = new Map(NAMES.map((name) => [name, process.listeners(name)]));
   vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
-    said += text;
+    stderrText += text;
     return true;
   });
 });
@@ -38,7 +38,7 @@ const policies = { onNodeLoss: 'continue', onCoordinatorLoss: 'terminate' };
 const scenario = { name: 'x', targets: {}, groups: [], meetings: null, policies, deadlineMs: 1, setupMsMax: 1 };
 const prepared = { scenario, plan: { hash: 'h', shards: [] }, takeBundle: () => new Uint8Array() } as unknown as PreparedRun;
 
-function bench(made: Partial<MadeNodes>) {
+function startRun(made: Partial<ManagedNodes>) {
   const exited = Promise.withResolvers<NodeExit>();
   const node = {
     putBundle: () => 'h',
@@ -50,25 +50,25 @@ function bench(made: Partial<MadeNodes>) {
   const interrupts: string[] = [];
   const ended = Promise.withResolvers<void>();
   const seed = { node, exited: exited.promise, swarm: makeSwarm() } as unknown as Seed;
-  const all: MadeNodes = {
+  const all: ManagedNodes = {
     stopMsMax: 20_000,
     interrupted: (count, hasLeft) => interrupts.push(`${count}${hasLeft ? ' after it left' : ''}`),
     end: () => ended.promise,
     ...made,
   };
-  const run = conductRun(
-    { seed, prepared, folder: '/nonexistent', flags: { quiet: true } as unknown as RunFlags, made: all },
+  const run = driveRun(
+    { seed, prepared, folder: '/nonexistent', flags: { quiet: true } as unknown as RunFlags, managed: all },
     openNodeConsole,
   );
   return { run, exited, ended, interrupts };
 }
 
 it('prints the result while instances are still terminating', async () => {
-  const { run, exited, ended, interrupts } = bench({});
+  const { run, exited, ended, interrupts } = startRun({});
   await vi.advanceTimersByTimeAsync(0);
   exited.resolve({ exit: 'pass', message: 'completed' });
   await vi.advanceTimersByTimeAsync(0);
-  expect(said).toContain('no report: completed');
+  expect(stderrText).toContain('no report: completed');
   signal('SIGINT');
   expect(interrupts).toEqual(['1 after it left']);
   ended.resolve();
@@ -76,23 +76,23 @@ it('prints the result while instances are still terminating', async () => {
 });
 
 it('aborts a hopeless wait with the given reason', async () => {
-  const { run, ended } = bench({ watch: (_say, giveUp) => giveUp({ exit: 'capacityNeverReached', message: 'a machine ended' }) });
+  const { run, ended } = startRun({ watch: (_say, giveUp) => giveUp({ exit: 'capacityNeverReached', message: 'a machine ended' }) });
   ended.resolve();
   expect(await run).toBe('capacityNeverReached');
-  expect(said).toContain('no report: a machine ended');
+  expect(stderrText).toContain('no report: a machine ended');
 });
 
 it.each([
   ['SIGTERM', 4_000, ['1', '2']],
   ['SIGINT', 60_000, ['1']],
-] as const)('after %s drains for as long as the signal allows', async (name, waitedMs, heard) => {
-  const { run, exited, ended, interrupts } = bench({ drainMsOfTerm: 4_000 });
+] as const)('after %s drains for as long as the signal allows', async (name, waitedMs, expected) => {
+  const { run, exited, ended, interrupts } = startRun({ sigtermDrainMs: 4_000 });
   await vi.advanceTimersByTimeAsync(0);
   signal(name);
   await vi.advanceTimersByTimeAsync(waitedMs - 1);
   expect(interrupts).toEqual(['1']);
   await vi.advanceTimersByTimeAsync(1);
-  expect(interrupts).toEqual(heard);
+  expect(interrupts).toEqual(expected);
   exited.resolve({ exit: 'stoppedByOperator', message: 'stopped' });
   ended.resolve();
   expect(await run).toBe('stoppedByOperator');

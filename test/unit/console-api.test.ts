@@ -7,14 +7,14 @@ import { Validator } from '@seriousme/openapi-schema-validator';
 import { afterAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { named, schemaOf } from '../../node/report/schemas/builders.ts';
-import { liveMessage } from '../../tools/console/schemas/live.ts';
-import { REFUSED } from '../../tools/console/schemas/problems.ts';
+import { liveMessageSchema } from '../../tools/console/schemas/live.ts';
+import { ERROR_STATUSES } from '../../tools/console/schemas/problems.ts';
 import { describeApi } from '../../tools/console/server/openapi.ts';
 import { API } from '../../tools/console/server/routes.ts';
-import { expectAsDescribed } from '../support/api-answers.ts';
+import { expectDocumentedResponse } from '../support/api-answers.ts';
 import { createDemoFeed } from '../support/console-demo/feed.ts';
 import { startDemo } from '../support/console-demo/server.ts';
-import { closeConsoles, consoleLab } from '../support/console-lab.ts';
+import { closeConsoles, createConsoleHarness } from '../support/console-lab.ts';
 import { markedTables } from '../support/docs.ts';
 
 afterAll(closeConsoles);
@@ -28,7 +28,7 @@ const described = describeApi(API, '0.0.1') as {
 
 describe('the OpenAPI document', () => {
   it('has every route that is registered, and no other', async () => {
-    const { app } = await consoleLab();
+    const { app } = await createConsoleHarness();
     const tree = app.printRoutes({ commonPrefix: false }).split('\n');
     const folders: string[] = [];
     const registered = tree.flatMap((line) => {
@@ -63,17 +63,17 @@ describe('the OpenAPI document', () => {
   });
 
   it('describes every field', () => {
-    const dumb: string[] = [];
+    const undocumented: string[] = [];
     const look = (at: string, schema: unknown): void => {
       if (typeof schema !== 'object' || schema === null) return;
       for (const [name, field] of Object.entries(((schema as Json).properties ?? {}) as Record<string, Json>)) {
         const isPlain = ['string', 'number', 'integer', 'boolean'].includes(field.type as string) && field.const === undefined;
-        if (isPlain && field.description === undefined) dumb.push(`${at}.${name}`);
+        if (isPlain && field.description === undefined) undocumented.push(`${at}.${name}`);
       }
       for (const [key, inner] of Object.entries(schema)) look(`${at}.${key}`, inner);
     };
     look('', described.components.schemas);
-    expect(dumb).toEqual([]);
+    expect(undocumented).toEqual([]);
   });
 
   it('allows additional fields in responses, but not in requests', () => {
@@ -129,7 +129,7 @@ describe('the API manual', () => {
 
   it('lists every error status', () => {
     const rows = tables.find(({ marker }) => marker === 'refusals')?.rows;
-    expect(rows).toEqual(Object.entries(REFUSED));
+    expect(rows).toEqual(Object.entries(ERROR_STATUSES));
   });
 });
 
@@ -139,7 +139,7 @@ it('response validation detects mismatches', () => {
   const check =
     (told: object, status = 200) =>
     () =>
-      expectAsDescribed('GET', '/api/v1/session', status, JSON.stringify(told));
+      expectDocumentedResponse('GET', '/api/v1/session', status, JSON.stringify(told));
   expect(check(answer)).not.toThrow();
   expect(check({ ...answer, isNew: true }), 'an unknown field').toThrow('isNew');
   expect(check({ ...answer, swarmId: undefined }), 'a missing field').toThrow('swarmId');
@@ -160,7 +160,7 @@ describe('the demo server', () => {
         'runs/2026-11-28T08-00-00-rush-hour/summary',
       ]) {
         const answer = await fetch(`${demo.url}/api/v1/${path}`);
-        expectAsDescribed('GET', `/api/v1/${path}`, answer.status, await answer.text());
+        expectDocumentedResponse('GET', `/api/v1/${path}`, answer.status, await answer.text());
       }
       const feed = createDemoFeed({ seed: 1, nodes: 5, totalS: 100, hostile: '<b>' });
       const messages = [
@@ -168,7 +168,7 @@ describe('the demo server', () => {
         feed.timeline(0, 50, true),
         { type: 'report', summary: feed.report(50, 0), isOneMachine: false },
       ];
-      for (const message of messages) expect(liveMessage.safeParse(JSON.parse(JSON.stringify(message))).error).toBeUndefined();
+      for (const message of messages) expect(liveMessageSchema.safeParse(JSON.parse(JSON.stringify(message))).error).toBeUndefined();
     } finally {
       await demo.close();
     }

@@ -1,9 +1,17 @@
 // Tests the parsing of the console's forms for a new scenario and for the total load.
 
 import { describe, expect, it } from 'vitest';
-import { loadOf, readLoad } from '../../tools/console/page/src/load-form.ts';
-import { emptyForm, fieldAt, fileFor, fileOf, isCommand, requestOf, wrongIn } from '../../tools/console/page/src/new-scenario.ts';
-import { totalIn, totalWords } from '../../tools/console/server/total.ts';
+import { parseLoadForm, toLoadForm } from '../../tools/console/page/src/load-form.ts';
+import {
+  emptyForm,
+  fieldForKey,
+  fileNameForUrl,
+  isCurlCommand,
+  scenarioFileName,
+  toNewScenarioRequest,
+  validateNewScenario,
+} from '../../tools/console/page/src/new-scenario.ts';
+import { parseTotalLoadArgs, totalLoadArgs } from '../../tools/console/server/total.ts';
 
 describe('a new scenario', () => {
   it.each([
@@ -13,16 +21,23 @@ describe('a new scenario', () => {
     ["curl 'https://my-service.example/x' \\\n  -H 'a: b'", 'my-service-example.yaml'],
     ['my-service', ''],
   ])('gets a file name from its address: %j', (address, file) => {
-    expect(fileFor(address)).toBe(file);
+    expect(fileNameForUrl(address)).toBe(file);
   });
 
   it('builds the request and reports invalid fields', () => {
     const form = { ...emptyForm, address: ' http://a/ ', people: '50', minutes: '0.5', file: 'mine' };
-    expect([wrongIn(form), requestOf(form)]).toEqual([{}, { path: 'mine.yaml', address: 'http://a/', endpoints: 50, forMs: 30_000 }]);
-    expect(fileOf(emptyForm)).toBe('scenario.yaml');
-    expect(Object.keys(wrongIn({ address: ' ', people: '1.5', minutes: '-1', file: null }))).toEqual(['address', 'people', 'minutes']);
-    expect([isCommand(' curl http://a'), isCommand('http://curl/')]).toEqual([true, false]);
-    expect(['body.address', 'body.path', 'body.forMs', 'body', ''].map(fieldAt)).toEqual(['address', 'file', 'minutes', null, null]);
+    expect([validateNewScenario(form), toNewScenarioRequest(form)]).toEqual([
+      {},
+      { path: 'mine.yaml', address: 'http://a/', endpoints: 50, forMs: 30_000 },
+    ]);
+    expect(scenarioFileName(emptyForm)).toBe('scenario.yaml');
+    expect(Object.keys(validateNewScenario({ address: ' ', people: '1.5', minutes: '-1', file: null }))).toEqual([
+      'address',
+      'people',
+      'minutes',
+    ]);
+    expect([isCurlCommand(' curl http://a'), isCurlCommand('http://curl/')]).toEqual([true, false]);
+    expect(['body.address', 'body.path', 'body.forMs', 'body', ''].map(fieldForKey)).toEqual(['address', 'file', 'minutes', null, null]);
   });
 });
 
@@ -32,15 +47,15 @@ describe('the total load', () => {
     [[null, '2.5', '1h30m'], { rate: 2.5, forMs: 5_400_000 }],
     [['', ' ', '2'], { forMs: 120_000 }],
   ])('round-trips between form, request and arguments: %j', ([endpoints = null, rate = null, length = null], total) => {
-    expect(readLoad({ endpoints, rate, length })).toEqual({ total, wrong: [] });
-    expect(readLoad(loadOf(total))).toEqual({ total, wrong: [] });
-    expect(totalIn(['a.yaml', ...totalWords(total)])).toEqual(total);
+    expect(parseLoadForm({ endpoints, rate, length })).toEqual({ total, wrong: [] });
+    expect(parseLoadForm(toLoadForm(total))).toEqual({ total, wrong: [] });
+    expect(parseTotalLoadArgs(['a.yaml', ...totalLoadArgs(total)])).toEqual(total);
   });
 
   it('overrides nothing if the form is empty, and reports invalid values', () => {
-    expect(readLoad(loadOf())).toEqual({ wrong: [] });
-    expect(readLoad({ endpoints: '0', rate: 'x', length: '-1' })).toEqual({ wrong: ['endpoints', 'rate', 'length'] });
-    expect(totalIn(['a.yaml', '--users=7'])).toEqual({ endpoints: 7 });
-    expect(totalIn(['a.yaml', '-n', '2'])).toBeUndefined();
+    expect(parseLoadForm(toLoadForm())).toEqual({ wrong: [] });
+    expect(parseLoadForm({ endpoints: '0', rate: 'x', length: '-1' })).toEqual({ wrong: ['endpoints', 'rate', 'length'] });
+    expect(parseTotalLoadArgs(['a.yaml', '--users=7'])).toEqual({ endpoints: 7 });
+    expect(parseTotalLoadArgs(['a.yaml', '-n', '2'])).toBeUndefined();
   });
 });

@@ -2,8 +2,8 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 import { currentMarks, history } from '../../tools/console/page/src/charted-run.ts';
-import { beginLine, change, currentModel, leaveRun, take } from '../../tools/console/page/src/model.ts';
-import { landingOf, standOf, subjectOf, titleOf } from '../../tools/console/page/src/stand.ts';
+import { applyMessage, currentModel, leaveRun, onConnected, updateModel } from '../../tools/console/page/src/model.ts';
+import { footerTextOf, initialViewOf, runStatusOf, titleOf } from '../../tools/console/page/src/stand.ts';
 import type { LiveMessage, LiveState, SessionView } from '../../tools/console/protocol.ts';
 import { createDemoFeed } from '../support/console-demo/feed.ts';
 
@@ -13,11 +13,11 @@ const state = (runId: string | null): LiveMessage => ({ type: 'state', state: { 
 const forming = { type: 'away', message: 'the swarm is forming', heardWallMs: null, isOver: false, isForming: true } as const;
 
 beforeEach(() => {
-  take(forming);
-  change({ line: { is: 'connecting' } });
-  take({ type: 'events', isWhole: true, events: feed.events(60) });
-  take(feed.timeline(0, 60, true));
-  take({ type: 'report', summary: ended, isOneMachine: false });
+  applyMessage(forming);
+  updateModel({ connection: { is: 'connecting' } });
+  applyMessage({ type: 'events', isWhole: true, events: feed.events(60) });
+  applyMessage(feed.timeline(0, 60, true));
+  applyMessage({ type: 'report', summary: ended, isOneMachine: false });
 });
 
 const isEmpty = (): unknown[] => {
@@ -28,87 +28,87 @@ const isEmpty = (): unknown[] => {
 describe('a forming run', () => {
   it('clears the previous run as soon as it is started', () => {
     expect(isEmpty()).toEqual([ended, expect.any(Number), 60, expect.any(Number)]);
-    take(forming);
+    applyMessage(forming);
     expect(isEmpty()).toEqual([null, 0, 0, 0]);
     expect(currentModel().live).toBe(null);
   });
 
   it('clears the previous run on its first state, and keeps its data when it gets an ID', () => {
-    take(state(null));
+    applyMessage(state(null));
     expect(isEmpty()).toEqual([null, 0, 0, 0]);
-    take(feed.timeline(0, 2, true));
-    take(state('r2'));
+    applyMessage(feed.timeline(0, 2, true));
+    applyMessage(state('r2'));
     expect(history.length).toBe(2);
   });
 });
 
 it('remembers a run that was replaced while in progress, until the user switches runs', () => {
-  const left = () => currentModel().left?.runId ?? null;
-  take(state('r2'));
+  const left = () => currentModel().replacedRun?.runId ?? null;
+  applyMessage(state('r2'));
   expect(left(), 'the previous run had ended').toBe(null);
-  take(forming);
-  take(forming);
-  take(state(null));
-  take(state('r3'));
+  applyMessage(forming);
+  applyMessage(forming);
+  applyMessage(state(null));
+  applyMessage(state('r3'));
   expect(left()).toBe('r2');
   leaveRun();
-  take(state('r2'));
+  applyMessage(state('r2'));
   expect(left()).toBe(null);
 });
 
 it('keeps its data while the swarm is unreachable', () => {
-  take({ ...forming, isForming: false });
+  applyMessage({ ...forming, isForming: false });
   expect(currentModel().report).toBe(ended);
 });
 
 it('replaces all data when a restarted console sends the report of another run', () => {
   const other = { ...ended, run: { ...ended.run, runId: 'r9' } };
   const report = { type: 'report', summary: other, isOneMachine: false } as const;
-  take(state(ended.run.runId));
-  beginLine();
-  take(report);
+  applyMessage(state(ended.run.runId));
+  onConnected();
+  applyMessage(report);
   expect(isEmpty()).toEqual([other, 0, 0, expect.any(Number)]);
   expect(currentModel().live).toBe(null);
-  take(state(ended.run.runId));
-  beginLine();
-  take(feed.timeline(0, 7, true));
-  take(report);
+  applyMessage(state(ended.run.runId));
+  onConnected();
+  applyMessage(feed.timeline(0, 7, true));
+  applyMessage(report);
   expect(isEmpty(), 'its timeline arrived before the report').toEqual([other, 0, 7, expect.any(Number)]);
-  take({ ...report, summary: { ...ended, run: { ...ended.run, runId: 'r10' } } });
+  applyMessage({ ...report, summary: { ...ended, run: { ...ended.run, runId: 'r10' } } });
   expect(history.length, 'the timeline is not kept for a third run').toBe(0);
 });
 
 it("prefers the swarm's report to a node's local report, in either order", () => {
   const alone = { ...ended, run: { ...ended.run, madeAloneBy: 'node-1' } };
-  take({ type: 'report', summary: alone, isOneMachine: false });
+  applyMessage({ type: 'report', summary: alone, isOneMachine: false });
   expect(currentModel().report).toBe(ended);
-  change({ report: alone });
-  take({ type: 'report', summary: ended, isOneMachine: false });
+  updateModel({ report: alone });
+  applyMessage({ type: 'report', summary: ended, isOneMachine: false });
   expect(currentModel().report).toBe(ended);
 });
 
 it('opens on Scoreboard if there is a run in any state, and otherwise on Catapult', () => {
-  const landing = () => landingOf(currentModel());
+  const landing = () => initialViewOf(currentModel());
   expect(landing()).toBe('live');
-  take(forming);
+  applyMessage(forming);
   expect(landing()).toBe('live');
-  take({ ...forming, isForming: false });
+  applyMessage({ ...forming, isForming: false });
   expect(landing()).toBe('catapult');
-  beginLine();
+  onConnected();
   expect(landing(), 'no message has arrived yet').toBe(null);
 });
 
 it('shows the state and outcome of the run in the title', () => {
   const title = () => titleOf(currentModel());
-  take(forming);
+  applyMessage(forming);
   expect(title()).toBe('forming · quilt-swarm');
-  take(state(ended.run.runId));
+  applyMessage(state(ended.run.runId));
   expect(title()).toBe('running · quilt-swarm');
-  take({ ...forming, isForming: false });
+  applyMessage({ ...forming, isForming: false });
   expect(title()).toBe('swarm unreachable · quilt-swarm');
-  take({ type: 'report', summary: ended, isOneMachine: false });
+  applyMessage({ type: 'report', summary: ended, isOneMachine: false });
   expect(title()).toBe('fail · quilt-swarm');
-  take({
+  applyMessage({
     type: 'report',
     summary: { ...ended, run: { ...ended.run, runId: 'r3' }, verdict: { ...ended.verdict, exitCode: 105 } },
     isOneMachine: false,
@@ -117,9 +117,9 @@ it('shows the state and outcome of the run in the title', () => {
 });
 
 it('shows the open view in the title instead of the watched run', () => {
-  change({ reading: 'pass' });
+  updateModel({ viewingLabel: 'pass' });
   expect(titleOf(currentModel())).toBe('pass · quilt-swarm');
-  change({ reading: null });
+  updateModel({ viewingLabel: null });
   expect(titleOf(currentModel())).toBe('fail · quilt-swarm');
 });
 
@@ -127,23 +127,23 @@ describe('the run status', () => {
   const session = { version: '1', mode: 'catapult', swarmId: null, canSteer: true } as unknown as SessionView;
   const said = (): string => {
     const model = { ...currentModel(), session };
-    return `${standOf(model)}: ${subjectOf(model)}`;
+    return `${runStatusOf(model)}: ${footerTextOf(model)}`;
   };
 
   it('is consistent in header, cards and footer', () => {
     expect(said(), 'a previous run, with nothing started').toBe(`over: run ${ended.run.runId} · run over`);
-    take(forming);
+    applyMessage(forming);
     expect(said()).toBe('forming: a swarm is forming');
-    take({ ...forming, isForming: false });
+    applyMessage({ ...forming, isForming: false });
     expect(said()).toBe('none: no swarm');
-    take(state('r2'));
+    applyMessage(state('r2'));
     expect(said()).toBe('live: run r2');
     const { live } = currentModel();
-    if (live !== null) change({ live: { ...live, board: { ...live.board, phase: 'forming' } } });
+    if (live !== null) updateModel({ live: { ...live, board: { ...live.board, phase: 'forming' } } });
     expect(said()).toBe('forming: a swarm is forming');
-    take({ ...forming, isForming: false });
+    applyMessage({ ...forming, isForming: false });
     expect(said()).toBe('away: run r2');
-    take({ ...forming, isForming: false, isOver: true });
+    applyMessage({ ...forming, isForming: false, isOver: true });
     expect(said()).toBe('over: run r2 · run over');
   });
 });

@@ -6,25 +6,25 @@ import { describe, expect, it } from 'vitest';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { metricComparison, requestComparison, runComparison } from '../../node/report/view/comparison.ts';
 import { olderFirst } from '../../node/report/view/run-pairs.ts';
-import { waitBefore } from '../../tools/console/page/src/backoff.ts';
+import { reconnectDelayMs } from '../../tools/console/page/src/backoff.ts';
 import { commonCauses, latencyChart } from '../../tools/console/page/src/chart-list.ts';
-import { bandLabel, heatPicture } from '../../tools/console/page/src/heat-bands.ts';
-import { ALL, causeKey, History, loadKey, metricKey } from '../../tools/console/page/src/history.ts';
-import { lengthOf, marksAt, marksOf } from '../../tools/console/page/src/marks.ts';
+import { bandLabel, computeHeatGrid } from '../../tools/console/page/src/heat-bands.ts';
+import { ALL_GROUPS_KEY, causeKey, loadKey, metricKey, TimelineStore } from '../../tools/console/page/src/history.ts';
+import { annotationsAt, annotationsOf, formatAnnotationLength } from '../../tools/console/page/src/marks.ts';
 import { findNodes, sortNodes, sumsByLabel } from '../../tools/console/page/src/node-rows.ts';
-import { type Schema, wordsAt } from '../../tools/console/page/src/schema-words.ts';
+import { type CompletionSchema, completionsAt } from '../../tools/console/page/src/schema-words.ts';
 import {
-  cut,
+  breakableSegments,
+  displayText,
   formatClock,
   formatCount,
   formatMs,
   formatShare,
   formatUsd,
   nameLengthOf,
-  pieces,
-  shown,
+  truncateText,
 } from '../../tools/console/page/src/text.ts';
-import { sumOf, thin } from '../../tools/console/page/src/thin.ts';
+import { downsampleColumns, sumHistoryColumns } from '../../tools/console/page/src/thin.ts';
 import { ChartWindow } from '../../tools/console/page/src/window.ts';
 import type { EventRow, TimelineMessage } from '../../tools/console/protocol.ts';
 import { createDemoFeed } from '../support/console-demo/feed.ts';
@@ -44,11 +44,11 @@ const message = (isWhole: boolean, seconds: readonly number[], value = (second: 
   heat: [{ metric: 'm', group: 'g', boundsMs: [10, 100], rows: seconds.map((second) => [0, second, 0, 1]) }],
 });
 
-const active = (history: History): number[] => [...(history.column(loadKey('g', 'active')) ?? [])];
+const active = (history: TimelineStore): number[] => [...(history.column(loadKey('g', 'active')) ?? [])];
 
 describe('the history', () => {
   it('appends points, overwrites changed ones, and keeps the order when one arrives late', () => {
-    const history = new History();
+    const history = new TimelineStore();
     history.apply(message(true, [0, 1, 3]));
     history.apply(message(false, [3, 4], (second) => second * 10));
     history.apply(message(false, [2]));
@@ -62,7 +62,7 @@ describe('the history', () => {
     const seconds = fc.array(fc.integer({ min: 0, max: 3000 }), { minLength: 1, maxLength: 60 });
     fc.assert(
       fc.property(seconds, (all) => {
-        const history = new History();
+        const history = new TimelineStore();
         for (const second of all) history.apply(message(false, [second]));
         const sorted = [...new Set(all)].sort((left, right) => left - right);
         expect([...history.times]).toEqual(sorted.map((second) => second * 1000));
@@ -73,7 +73,7 @@ describe('the history', () => {
   });
 
   it('grows beyond its initial capacity, and then appends without copying a column', () => {
-    const history = new History();
+    const history = new TimelineStore();
     history.apply(
       message(
         true,
@@ -87,7 +87,7 @@ describe('the history', () => {
   });
 
   it('is replaced by a full timeline, and takes the planned load from it', () => {
-    const history = new History();
+    const history = new TimelineStore();
     history.apply(message(true, [0, 1, 2]));
     const whole = message(true, [1, 2]);
     const groups = whole.timeline.groups.map((group) => ({ ...group, planned: [7, 8] }));
@@ -97,7 +97,7 @@ describe('the history', () => {
   });
 
   it('sums the heat maps of groups, including a group that appears later', () => {
-    const history = new History();
+    const history = new TimelineStore();
     history.apply(message(true, [0, 1]));
     const two = message(false, [1, 2]);
     const rows = [[], [1, 5]];
@@ -108,31 +108,31 @@ describe('the history', () => {
   });
 
   it('records zero errors for a cause that a message omits', () => {
-    const history = new History();
+    const history = new TimelineStore();
     history.apply(message(true, [0, 1]));
     const later = message(false, [1, 2]);
     const cause = { side: 'target', group: 'g', cause: 'timeout' } as const;
     history.apply({ ...later, timeline: { ...later.timeline, causes: [{ ...cause, perS: [3, 4] }] } });
     history.apply(message(false, [2, 3]));
     expect([...(history.column(causeKey(cause)) ?? [])]).toEqual([0, 3, 0, 0]);
-    expect(commonCauses(history, ALL).map(({ label }) => label)).toEqual(['timeout']);
+    expect(commonCauses(history, ALL_GROUPS_KEY).map(({ label }) => label)).toEqual(['timeout']);
     expect(commonCauses(history, 'other')).toEqual([]);
   });
 
   it("uses the swarm's overall percentiles, or those of the only group", () => {
-    const history = new History();
+    const history = new TimelineStore();
     history.apply(message(true, [0, 1]));
-    const p50 = (): number[] => [...(latencyChart(history, 'm', ALL, undefined).lines.at(-1)?.read() ?? [])];
+    const p50 = (): number[] => [...(latencyChart(history, 'm', ALL_GROUPS_KEY, undefined).lines.at(-1)?.read() ?? [])];
     expect(p50()).toEqual([0, 1]);
     const whole = message(true, [0, 1]);
     const one = whole.timeline.metrics.flatMap((metric) => [metric, { ...metric, group: 'h', p50: [50, 50] }]);
-    const overall = [{ metric: 'm', group: ALL, kind: 'trend' as const, perS: [2, 2], p50: [20, 21] }];
+    const overall = [{ metric: 'm', group: ALL_GROUPS_KEY, kind: 'trend' as const, perS: [2, 2], p50: [20, 21] }];
     history.apply({ ...whole, timeline: { ...whole.timeline, metrics: one, overall } });
     expect(p50()).toEqual([20, 21]);
   });
 
   it('holds three hours of 700 nodes in a few tens of megabytes', () => {
-    const history = new History();
+    const history = new TimelineStore();
     history.apply(createDemoFeed({ seed: 1, nodes: 700, groups: 10, totalS: 10_800 }).timeline(0, 10_800, true));
     expect(history.length).toBe(10_800);
     expect(history.bytes).toBeLessThan(40e6);
@@ -144,14 +144,14 @@ describe('downsampling', () => {
     const times = Float64Array.from({ length: 10_800 }, (_, second) => second * 1000);
     const column = new Float32Array(10_800).fill(1);
     column[7777] = 99;
-    const { x, columns } = thin(times, [column], 0, 10_800, 1000);
+    const { x, columns } = downsampleColumns(times, [column], 0, 10_800, 1000);
     expect(x.length).toBeLessThanOrEqual(1040);
     expect(Math.max(...(columns[0] as number[]))).toBe(99);
     expect(x.every((at, index) => index === 0 || at >= (x[index - 1] as number))).toBe(true);
   });
 
   it('leaves short series unchanged, with null for missing values', () => {
-    const { x, columns } = thin(Float64Array.of(0, 1000, 2000), [Float32Array.of(1, Number.NaN, 3), null], 0, 3, 100);
+    const { x, columns } = downsampleColumns(Float64Array.of(0, 1000, 2000), [Float32Array.of(1, Number.NaN, 3), null], 0, 3, 100);
     expect({ x, columns }).toEqual({
       x: [0, 1000, 2000],
       columns: [
@@ -162,7 +162,7 @@ describe('downsampling', () => {
   });
 
   it('sums the values that are present', () => {
-    expect([...sumOf([Float32Array.of(1, Number.NaN, Number.NaN), null, Float32Array.of(2, 5, Number.NaN)], 3)]).toEqual([
+    expect([...sumHistoryColumns([Float32Array.of(1, Number.NaN, Number.NaN), null, Float32Array.of(2, 5, Number.NaN)], 3)]).toEqual([
       3,
       5,
       Number.NaN,
@@ -177,7 +177,7 @@ describe('the heat map', () => {
   counts[50 * 3 + 2] = 1;
 
   it('shows one slow response among thousands, only in its own column', () => {
-    const { strength, bandCount, columns } = heatPicture({ times, stepMs: 1000, counts, bands: 3 }, 0, 100_000, 20);
+    const { strength, bandCount, columns } = computeHeatGrid({ times, stepMs: 1000, counts, bands: 3 }, 0, 100_000, 20);
     expect(columns).toHaveLength(20);
     const slow = columns.map((_, column) => strength[column * bandCount + 2] as number);
     expect(slow.filter((value) => value > 0)).toHaveLength(1);
@@ -186,8 +186,8 @@ describe('the heat map', () => {
   });
 
   it('keeps column boundaries fixed while the view scrolls', () => {
-    const one = heatPicture({ times, stepMs: 1000, counts, bands: 3 }, 10_000, 60_000, 10);
-    const next = heatPicture({ times, stepMs: 1000, counts, bands: 3 }, 11_000, 61_000, 10);
+    const one = computeHeatGrid({ times, stepMs: 1000, counts, bands: 3 }, 10_000, 60_000, 10);
+    const next = computeHeatGrid({ times, stepMs: 1000, counts, bands: 3 }, 11_000, 61_000, 10);
     expect(one.columns[0]?.left).toBeCloseTo(0);
     expect(next.columns[0]?.left).toBeCloseTo(-0.02);
   });
@@ -217,18 +217,18 @@ describe('texts', () => {
   ])('%s', (made, expected) => expect(made).toBe(expected));
 
   it('make invisible characters visible, and truncate at character boundaries', () => {
-    expect(shown('a\u001b[31m\r\n\u202eb\u007f\u0085')).toBe('a␛[31m␍␊⟨202e⟩b␡⟨85⟩');
-    expect(shown('a\u200bb\u{e0041}\u3164\ud800\ufff9\u2800')).toBe('a⟨200b⟩b⟨e0041⟩⟨3164⟩⟨d800⟩⟨fff9⟩⟨2800⟩');
-    expect(shown('❤️ Zoë 東京 שלום'), 'text in real scripts is unchanged').toBe('❤️ Zoë 東京 שלום');
-    expect(shown(`e${'\u0301'.repeat(40)}!`)).toBe('e\u0301\u0301\u0301\u0301⟨36 marks⟩!');
-    expect(cut('abc', 3)).toBeNull();
-    expect(cut('ab😀c', 3)).toBe('ab');
+    expect(displayText('a\u001b[31m\r\n\u202eb\u007f\u0085')).toBe('a␛[31m␍␊⟨202e⟩b␡⟨85⟩');
+    expect(displayText('a\u200bb\u{e0041}\u3164\ud800\ufff9\u2800')).toBe('a⟨200b⟩b⟨e0041⟩⟨3164⟩⟨d800⟩⟨fff9⟩⟨2800⟩');
+    expect(displayText('❤️ Zoë 東京 שלום'), 'text in real scripts is unchanged').toBe('❤️ Zoë 東京 שלום');
+    expect(displayText(`e${'\u0301'.repeat(40)}!`)).toBe('e\u0301\u0301\u0301\u0301⟨36 marks⟩!');
+    expect(truncateText('abc', 3)).toBeNull();
+    expect(truncateText('ab😀c', 3)).toBe('ab');
   });
 
   it('are truncated by default', () => {
-    const long = shown('x'.repeat(1_000_000));
+    const long = displayText('x'.repeat(1_000_000));
     expect(long).toBe(`${'x'.repeat(300)}… (999700 more)`);
-    expect(shown('x'.repeat(50), 8)).toBe('xxxxxxxx… (42 more)');
+    expect(displayText('x'.repeat(50), 8)).toBe('xxxxxxxx… (42 more)');
   });
 
   it.each([
@@ -236,12 +236,12 @@ describe('texts', () => {
     ['http_req_duration{group:viewers}', ['http_', 'req_', 'duration{group:', 'viewers}']],
     [`at ${'x'.repeat(45)} end`, ['at ', 'x'.repeat(20), 'x'.repeat(20), `${'x'.repeat(5)} `, 'end']],
     ['node-1.eu-central-1.example', ['node-1.', 'eu-central-1.', 'example']],
-  ])('may be broken into lines: %s', (text, expected) => expect(pieces(text)).toEqual(expected));
+  ])('may be broken into lines: %s', (text, expected) => expect(breakableSegments(text)).toEqual(expected));
 
   it('split into short segments without losing anything', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'grapheme', maxLength: 400 }), (text) => {
-        const made = pieces(text);
+        const made = breakableSegments(text);
         return made.join('') === text && made.every((piece) => !/\S{21}/u.test(piece));
       }),
     );
@@ -249,7 +249,7 @@ describe('texts', () => {
 
   it('contain no control characters for any input', () => {
     const bad = /[\u0000-\u001f\u007f-\u009f\u202a-\u202e\u2066-\u2069]/;
-    fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => !bad.test(shown(text))));
+    fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => !bad.test(displayText(text))));
   });
 });
 
@@ -275,7 +275,7 @@ describe('annotations', () => {
   ];
 
   it("come from an event's kind and spans, not from its text", () => {
-    expect(marksOf(events).map(({ kind, fromMs, toMs }) => [kind, fromMs, toMs])).toEqual([
+    expect(annotationsOf(events).map(({ kind, fromMs, toMs }) => [kind, fromMs, toMs])).toEqual([
       ['leave', 1000, 1000],
       ['fault', 2000, 4000],
       ['threshold', 6000, null],
@@ -286,15 +286,15 @@ describe('annotations', () => {
     const broken = { atMs: 1000, level: 'warning', kind: 'threshold', text: 'x' } as const;
     const rows: EventRow[] = [{ ...broken, spans: [{ kind: 'threshold', key: 'http_reqs count>30', is: 'begin' }] }];
     const lastsTo = (state: 'pass' | 'fail', atMs: number): unknown =>
-      marksOf(rows, { thresholds: [{ selector: 'http_reqs', expression: 'count>30', state }], atMs })[0]?.toMs;
+      annotationsOf(rows, { thresholds: [{ selector: 'http_reqs', expression: 'count>30', state }], atMs })[0]?.toMs;
     expect([lastsTo('fail', 9000), lastsTo('pass', 4000), lastsTo('pass', 8000)]).toEqual([null, 1000, 3000]);
   });
 
   it('are found by time, and report their duration', () => {
-    const marks = marksOf(events);
-    const at = (ms: number): string[] => marksAt(marks, ms, 100).map(({ kind }) => kind);
+    const marks = annotationsOf(events);
+    const at = (ms: number): string[] => annotationsAt(marks, ms, 100).map(({ kind }) => kind);
     expect([at(950), at(1200), at(3000), at(4001), at(9000)]).toEqual([['leave'], [], ['fault'], [], ['threshold']]);
-    expect(marks.map((mark) => lengthOf(mark, 10_000))).toEqual(['', '2.00 s', '4.00 s, ongoing']);
+    expect(marks.map((mark) => formatAnnotationLength(mark, 10_000))).toEqual(['', '2.00 s', '4.00 s, ongoing']);
   });
 });
 
@@ -325,7 +325,7 @@ describe('the node table', () => {
 });
 
 describe('schema completion', () => {
-  const schema: Schema = {
+  const schema: CompletionSchema = {
     properties: {
       name: { type: 'string' },
       groups: {
@@ -337,7 +337,7 @@ describe('schema completion', () => {
   };
   const labels = (text: string): string[] => {
     const lines = text.split('\n');
-    return wordsAt(schema, text, lines.length - 1, lines.at(-1)?.length ?? 0).words.map(({ label }) => label);
+    return completionsAt(schema, text, lines.length - 1, lines.at(-1)?.length ?? 0).words.map(({ label }) => label);
   };
   it.each([
     ['', ['name', 'groups', 'steps']],
@@ -355,21 +355,21 @@ describe('the time range of the charts', () => {
     const window = new ChartWindow();
     window.extend(0, 600_000);
     window.show(120_000);
-    expect(window.stretch).toEqual({ fromMs: 480_000, toMs: 600_000 });
+    expect(window.range).toEqual({ fromMs: 480_000, toMs: 600_000 });
     window.pan(-60_000);
     window.extend(0, 610_000);
-    expect(window.stretch).toEqual({ fromMs: 420_000, toMs: 540_000 });
+    expect(window.range).toEqual({ fromMs: 420_000, toMs: 540_000 });
     window.pan(1e9);
     expect(window.isFollowing).toBe(true);
     window.pan(-1e9);
-    expect(window.stretch).toEqual({ fromMs: 0, toMs: 120_000 });
+    expect(window.range).toEqual({ fromMs: 0, toMs: 120_000 });
     window.zoom(1000);
-    expect(window.stretch).toEqual({ fromMs: 0, toMs: 610_000 });
+    expect(window.range).toEqual({ fromMs: 0, toMs: 610_000 });
   });
 });
 
 it('reconnect delays grow up to a limit', () => {
-  const waits = Array.from({ length: 40 }, (_, attempt) => waitBefore(attempt, 0.5));
+  const waits = Array.from({ length: 40 }, (_, attempt) => reconnectDelayMs(attempt, 0.5));
   expect(waits[0]).toBe(500);
   expect(waits.every((wait, index) => index === 0 || wait >= (waits[index - 1] as number))).toBe(true);
   expect(waits.at(-1)).toBe(15_000);

@@ -3,8 +3,8 @@
 
 import { afterAll, describe, expect, it } from 'vitest';
 import WebSocket from 'ws';
-import { refusal } from '../../tools/console/schemas/problems.ts';
-import { closeConsoles, consoleLab, type Given, now, type Told } from '../support/console-lab.ts';
+import { apiErrorSchema } from '../../tools/console/schemas/problems.ts';
+import { type ApiRequestOptions, type ApiResponse, closeConsoles, createConsoleHarness, now } from '../support/console-lab.ts';
 
 const DAY_MS = 86_400_000;
 afterAll(closeConsoles);
@@ -26,14 +26,14 @@ describe('an invalid request', () => {
     ['GET', '/api/v1/timeline?from=1', undefined, 'query.from', /is not a known key here/],
     ['GET', '/api/v1/scenario', undefined, 'query.path', /is missing/],
   ] as const)('%s %s %j is rejected with the field and the allowed values', async (method, url, body, key, words) => {
-    const { ask } = await consoleLab();
-    const { status, body: told } = await ask(method, url, { body });
-    expect(told).toMatchObject({ code: 'QUILT_CONSOLE_REQUEST', key, message: expect.stringMatching(words), hint: expect.any(String) });
+    const { ask } = await createConsoleHarness();
+    const { status, body: response } = await ask(method, url, { body });
+    expect(response).toMatchObject({ code: 'QUILT_CONSOLE_REQUEST', key, message: expect.stringMatching(words), hint: expect.any(String) });
     expect(status).toBe(400);
   });
 
   it('counts further problems', async () => {
-    const { ask } = await consoleLab();
+    const { ask } = await createConsoleHarness();
     expect((await ask('POST', '/api/v1/plan', { body: {} })).body).toMatchObject({ key: 'body.path', more: 1 });
   });
 });
@@ -48,15 +48,15 @@ describe('all errors have the same format', () => {
     ['a console without a folder', 409, 'GET', '/api/v1/runs', {}],
     ['a command that fails', 409, 'POST', '/api/v1/orders', { body: { order: 'scale', group: 'a', factor: 1 } }],
     ['an unknown Host', 403, 'GET', '/api/v1/session', { headers: { host: 'evil.example' } }],
-  ] as const)('%s: %i', async (_name, status, method, url, given: Given) => {
-    const { ask, bearer } = await consoleLab();
-    const told = await ask(method, url, { ...given, headers: { ...bearer(), ...given.headers } });
-    expect([told.status, told.body]).toEqual([status, expect.objectContaining({ code: expect.stringMatching(/^QUILT_/) })]);
+  ] as const)('%s: %i', async (_name, status, method, url, given: ApiRequestOptions) => {
+    const { ask, bearer } = await createConsoleHarness();
+    const response = await ask(method, url, { ...given, headers: { ...bearer(), ...given.headers } });
+    expect([response.status, response.body]).toEqual([status, expect.objectContaining({ code: expect.stringMatching(/^QUILT_/) })]);
   });
 
   it('too many login attempts: 429', async () => {
-    const { ask } = await consoleLab();
-    const tried: Told[] = [];
+    const { ask } = await createConsoleHarness();
+    const tried: ApiResponse[] = [];
     for (let tries = 0; tries < 11; tries++)
       tried.push(await ask('POST', '/api/v1/login', { headers: { origin: 'http://127.0.0.1' }, body: { code: 'x' } }));
     expect(tried.map(({ status }) => status)).toEqual([...Array.from({ length: 10 }, () => 401), 429]);
@@ -66,7 +66,7 @@ describe('all errors have the same format', () => {
 
 describe('the live socket', () => {
   it('accepts a token or a same-origin cookie, and rejects with an error body', async () => {
-    const { app, bearer, sessions } = await consoleLab('reader');
+    const { app, bearer, sessions } = await createConsoleHarness('reader');
     const url = (await app.listen({ host: '127.0.0.1', port: 0 })).replace('http', 'ws');
     const connect = (headers: Record<string, string>): Promise<{ status: number; body: string }> =>
       new Promise((resolve, reject) => {
@@ -92,7 +92,7 @@ describe('the live socket', () => {
     expect(new Set(others.map(({ status }) => status))).toEqual(new Set([101]));
     const full = await connect(bearer());
     expect(full.status).toBe(503);
-    for (const { body } of [...refused, full]) expect(refusal.safeParse(JSON.parse(body)).error).toBeUndefined();
+    for (const { body } of [...refused, full]) expect(apiErrorSchema.safeParse(JSON.parse(body)).error).toBeUndefined();
   });
 });
 
@@ -100,30 +100,30 @@ describe('a token', () => {
   const stop = { order: 'stop', mode: 'now' };
 
   it('needs no Origin, even for modifying requests', async () => {
-    const { ask } = await consoleLab();
+    const { ask } = await createConsoleHarness();
     expect((await ask('GET', '/api/v1/session')).body).toMatchObject({ canSteer: true });
     expect(await ask('POST', '/api/v1/orders', { body: stop })).toMatchObject({ status: 200, body: { command: 'quilt-swarm stop' } });
   });
 
   it('is rejected from another site', async () => {
-    const { ask, bearer } = await consoleLab();
+    const { ask, bearer } = await createConsoleHarness();
     expect((await ask('GET', '/api/v1/session', { headers: { ...bearer(), origin: 'https://evil.example' } })).status).toBe(403);
   });
 
   it('that is read-only cannot make changes', async () => {
-    const { ask } = await consoleLab('reader');
+    const { ask } = await createConsoleHarness('reader');
     expect((await ask('GET', '/api/v1/session')).body).toMatchObject({ canSteer: false });
     expect(await ask('POST', '/api/v1/orders', { body: stop })).toMatchObject({ status: 403, body: { code: 'QUILT_CONSOLE_READS' } });
   });
 
   it('that is invalid grants nothing, even with a valid cookie', async () => {
-    const { ask, bearer, sessions } = await consoleLab();
+    const { ask, bearer, sessions } = await createConsoleHarness();
     const session = sessions.login(sessions.code('operator')) ?? '';
     const cookie = `quilt_session=${session}`;
     expect((await ask('GET', '/api/v1/session', { headers: { cookie } })).status).toBe(200);
     for (const authorization of ['Bearer wrong', 'Bearer ', 'Basic eDp5', 'x', `bearer${session}`, `Bearer ${session}`]) {
-      const told = await ask('POST', '/api/v1/orders', { headers: { authorization, cookie }, body: stop });
-      expect([authorization, told.status, told.headers['www-authenticate']]).toEqual([authorization, 401, 'Bearer']);
+      const response = await ask('POST', '/api/v1/orders', { headers: { authorization, cookie }, body: stop });
+      expect([authorization, response.status, response.headers['www-authenticate']]).toEqual([authorization, 401, 'Bearer']);
     }
     expect((await ask('GET', '/api/v1/session', { headers: { cookie: `quilt_session=${bearer().authorization?.slice(7)}` } })).status).toBe(
       401,
@@ -132,14 +132,14 @@ describe('a token', () => {
   });
 
   it('does not affect cookies, which need the same Origin for changes', async () => {
-    const { ask, sessions } = await consoleLab();
+    const { ask, sessions } = await createConsoleHarness();
     const cookie = `quilt_session=${sessions.login(sessions.code('operator'))}`;
     expect((await ask('POST', '/api/v1/orders', { headers: { cookie }, body: stop })).status).toBe(403);
     expect((await ask('POST', '/api/v1/orders', { headers: { cookie, origin: 'http://127.0.0.1' }, body: stop })).status).toBe(200);
   });
 
   it('expires after a week, or on logout', async () => {
-    const { ask, sessions, bearer } = await consoleLab();
+    const { ask, sessions, bearer } = await createConsoleHarness();
     const other = sessions.token('operator');
     expect((await ask('POST', '/api/v1/logout', { headers: bearer(other), body: {} })).status).toBe(200);
     expect((await ask('GET', '/api/v1/session', { headers: bearer(other) })).status).toBe(401);

@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 import type { NodeHealth } from '../../node/runtime/collector.ts';
 import type { StatusNode, StatusView } from '../../node/runtime/node-status.ts';
-import { stateOf } from '../../tools/console/server/state.ts';
+import { liveStateOf } from '../../tools/console/server/state.ts';
 
 const health: NodeHealth = {
   active: 7,
@@ -42,7 +42,7 @@ it('a lost or departed node keeps its totals and has no active load', () => {
     nodes: (['live', 'lost', 'left'] as const).map(nodeIn),
     board: { scenario: 'x', groups: [] },
   } as unknown as StatusView;
-  const rows = stateOf(status, 0, false).nodes;
+  const rows = liveStateOf(status, 0, false).nodes;
   expect(rows.map(({ active }) => active)).toEqual([7, 0, 0]);
   expect(rows.map(({ cpuCores }) => cpuCores)).toEqual([0.123, null, null]);
   expect(rows.map(({ started, failed, errors }) => [started, failed, errors])).toEqual([

@@ -2,9 +2,9 @@
 // balanced.
 
 import { describe, expect, it } from 'vitest';
-import { type Assignment, assign, place } from '../../node/core/assign.ts';
+import { type Assignment, assign, placeShards } from '../../node/core/assign.ts';
 import type { RosterMember } from '../../node/core/messages.ts';
-import { cutForNodes, isValidCut } from '../../node/plan/cut-for-nodes.ts';
+import { areValidShardCounts, shardForNodes } from '../../node/plan/cut-for-nodes.ts';
 import { expandShard, makePlan, SHARDS_MAX, stripeCounts, withStripes } from '../../node/plan/plan.ts';
 import type { Plan } from '../../node/plan/plan-types.ts';
 import type { ValidGroup, ValidScenario } from '../../node/plan/scenario-types.ts';
@@ -36,7 +36,7 @@ describe('resharding a plan for a number of nodes', () => {
   const { scenario, plan: uncut } = plannedOf([[1000, { meetings: 'fill', perMeeting: 8 }], [300]], {
     meetings: { count: 125, provision: null, teardown: null },
   });
-  const { plan } = cutForNodes({ scenario, plan: uncut }, 100);
+  const { plan } = shardForNodes({ scenario, plan: uncut }, 100);
 
   it('preserves the hash and every endpoint with its times and meeting', () => {
     const livesOf = ({ shards }: Plan) =>
@@ -50,19 +50,19 @@ describe('resharding a plan for a number of nodes', () => {
 
   it('is reproducible from the shard counts alone', () => {
     expect(withStripes(scenario, makePlan(scenario), stripeCounts(plan))).toEqual(plan);
-    expect(isValidCut(uncut, stripeCounts(plan))).toBe(true);
-    expect([[400], [400, 0], [SHARDS_MAX, 1]].map((counts) => isValidCut(uncut, counts))).toEqual([false, false, false]);
+    expect(areValidShardCounts(uncut, stripeCounts(plan))).toBe(true);
+    expect([[400], [400, 0], [SHARDS_MAX, 1]].map((counts) => areValidShardCounts(uncut, counts))).toEqual([false, false, false]);
   });
 
   it('never makes shards larger, and respects shards.endpoints', () => {
-    expect(cutForNodes({ scenario, plan }, 90).plan).toBe(plan);
+    expect(shardForNodes({ scenario, plan }, 90).plan).toBe(plan);
     const explicit = plannedOf([[1000]], { shardEndpoints: 50 });
-    expect(cutForNodes(explicit, 100).plan).toBe(explicit.plan);
+    expect(shardForNodes(explicit, 100).plan).toBe(explicit.plan);
   });
 });
 
 describe('20,000 endpoints on 700 expected nodes', () => {
-  const { plan } = cutForNodes(plannedOf([[20_000]]), 700);
+  const { plan } = shardForNodes(plannedOf([[20_000]]), 700);
   const nodes = nodesOf(700);
 
   it('gives every node an equal share', () => {
@@ -74,7 +74,7 @@ describe('20,000 endpoints on 700 expected nodes', () => {
     const previous = assign(plan, early);
     expect(endpointRange(plan, previous, early)).toEqual([28, 35]);
     const onlyTo = new Set(nodes.slice(665).map(({ node }) => node));
-    const after = place({ plan, previous, nodes, movable: new Set(plan.shards.keys()), onlyTo });
+    const after = placeShards({ plan, previous, nodes, movable: new Set(plan.shards.keys()), onlyTo });
     expect(endpointRange(plan, after, nodes)).toEqual([28, 29]);
   });
 
@@ -83,7 +83,7 @@ describe('20,000 endpoints on 700 expected nodes', () => {
     const lost = new Set<string | null>(nodes.slice(0, 117).map(({ node }) => node));
     const movable = new Set(plan.shards.keys().filter((id) => lost.has(previous.owners[id]!)));
     const rest = nodes.slice(117);
-    expect(endpointRange(plan, place({ plan, previous, nodes: rest, movable, onlyTo: null }), rest)).toEqual([29, 36]);
+    expect(endpointRange(plan, placeShards({ plan, previous, nodes: rest, movable, onlyTo: null }), rest)).toEqual([29, 36]);
   });
 
   it('assigns load to small nodes alongside large ones', () => {
@@ -96,7 +96,7 @@ describe('20,000 endpoints on 700 expected nodes', () => {
 
 it('gives every node load when a cheap group is constrained to the region with the most nodes', () => {
   const inRegion = (region: string, costMillicores: number) => ({ constraints: { region }, costMillicores });
-  const { plan } = cutForNodes(plannedOf([[5000, inRegion('eu', 0.1)], [20_000, inRegion('us', 10)], [10_000]]), 1000);
+  const { plan } = shardForNodes(plannedOf([[5000, inRegion('eu', 0.1)], [20_000, inRegion('us', 10)], [10_000]]), 1000);
   const [eu, us] = [nodesOf(900), nodesOf(100, 4000, 'us')];
   const assignment = assign(plan, [...eu, ...us]);
   expect(plan.shards).toHaveLength(SHARDS_MAX);

@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
-import { type Batch, DELIVERY_BOUNDS, type DeliveryMessage, type WindowsMessage } from '../../node/delivery/messages.ts';
+import { DELIVERY_LIMITS, type DeliveryMessage, type WindowBatch, type WindowsMessage } from '../../node/delivery/messages.ts';
 import { openBatchLog } from '../../node/runtime/batch-log.ts';
 import { decodeBatch, decodeDelivery, encodeDelivery } from '../../node/wire/delivery-codec.ts';
 
 const frame = (number: number) => ({ number, payload: new Uint8Array(40).fill(number), proof: new Uint8Array(64).fill(7) });
 const signature = new Uint8Array(64).fill(9);
-const batch = (origin: string, seq: number): Batch => ({ origin, seq, groups: [[{ node: 'a', frame: frame(seq) }]], signature });
+const batch = (origin: string, seq: number): WindowBatch => ({ origin, seq, groups: [[{ node: 'a', frame: frame(seq) }]], signature });
 const windows: WindowsMessage = { type: 'windows', serial: 7, last: 3, isFirstOffer: true, frames: [frame(2), frame(3)] };
 const messages: DeliveryMessage[] = [
   windows,
@@ -36,7 +36,7 @@ describe('the delivery codec', () => {
     ['window number 0', { ...windows, frames: [frame(0)] }],
     ['a fractional number', { ...windows, frames: [frame(1.5)] }],
     ['a window beyond the spool', { ...windows, frames: [frame(4)] }],
-    ['too many windows', { ...windows, frames: new Array(DELIVERY_BOUNDS.framesPerMessageMax + 1).fill(frame(1)) }],
+    ['too many windows', { ...windows, frames: new Array(DELIVERY_LIMITS.framesPerMessageMax + 1).fill(frame(1)) }],
     ['a reversed range', { type: 'ack', serial: 1, upTo: 0, missing: [{ first: 3, last: 2 }], credit: 1 }],
     ['unlimited credit', { type: 'ack', serial: 1, upTo: 0, missing: [], credit: 1e9 }],
     [
@@ -54,8 +54,8 @@ describe('the batch log', () => {
   afterAll(() => rmSync(folder, { recursive: true }));
   const written = [batch('v/1', 1), batch('w/1', 1), batch('v/1', 2)];
 
-  async function append(path: string, batches: readonly Batch[]): Promise<Batch[]> {
-    const replayed: Batch[] = [];
+  async function append(path: string, batches: readonly WindowBatch[]): Promise<WindowBatch[]> {
+    const replayed: WindowBatch[] = [];
     const log = openBatchLog(path, (one) => replayed.push(one));
     await log.append(batches);
     log.close();

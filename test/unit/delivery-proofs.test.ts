@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { identityFromSeed } from '../../node/adapters/identity.ts';
-import type { Batch, NodeWindow, ProvenFrame } from '../../node/delivery/messages.ts';
+import type { NodeWindow, ProvenFrame, WindowBatch } from '../../node/delivery/messages.ts';
 import { createProofs, createProver, ed25519Keys } from '../../node/wire/delivery-proofs.ts';
 import { publicKeyOfNode } from '../../node/wire/ed25519.ts';
 
@@ -96,7 +96,7 @@ it("covers every part of a batch with the signature of its origin's voter", () =
   const content = { origin: `${voter.nodeId}/1`, seq: 1, groups: [[first, second]] };
   const batch = { ...content, signature: proofs.signBatch(content) };
   expect(proofs.isBatchSigned(batch)).toBe(true);
-  const changes: Partial<Batch>[] = [
+  const changes: Partial<WindowBatch>[] = [
     { origin: `${other.nodeId}/1` },
     { origin: `${voter.nodeId}/2` },
     { seq: 2 },

@@ -3,9 +3,9 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../node/core/messages.ts';
 import type { NodeState } from '../../node/core/state.ts';
-import { missingOf } from '../../node/core/windows.ts';
+import { missingWindowsOf } from '../../node/core/windows.ts';
 import { deliveryViewOf } from '../../node/delivery/view.ts';
-import { createOne } from '../support/one-node.ts';
+import { createSingleNode } from '../support/one-node.ts';
 
 const VOTERS = ['v0', 'v1', 'v2', 'v3', 'v4'];
 const NODES = Array.from({ length: 600 }, (_, index) => `n${index}`);
@@ -56,12 +56,12 @@ it('in a small swarm every node sends to the coordinator, and witnesses keep a c
 });
 
 it("a node's missing windows are its gaps, plus an open-ended range until it has finished", () => {
-  const one = createOne('a');
+  const one = createSingleNode('a');
   const intervals = [
     { first: 1, last: 3 },
     { first: 6, last: 7 },
   ];
-  one.give({ type: 'windows-held', held: new Map([['b', { intervals }]]), isCaughtUp: true, handedOverTo: null });
-  const missing = (last: number | null): string[] => missingOf(one.state, 'b', last).map(({ from, to }) => `${from}-${to ?? ''}`);
+  one.dispatch({ type: 'windows-held', held: new Map([['b', { intervals }]]), isCaughtUp: true, handedOverTo: null });
+  const missing = (last: number | null): string[] => missingWindowsOf(one.state, 'b', last).map(({ from, to }) => `${from}-${to ?? ''}`);
   expect([missing(3), missing(9), missing(null)]).toEqual([[], ['4-5', '8-9'], ['4-5', '8-']]);
 });

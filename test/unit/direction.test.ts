@@ -1,8 +1,8 @@
 // Tests whether higher or lower is better for each metric, and that the summary shows the worse tail.
 
 import { expect, it } from 'vitest';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
-import { betterOf } from '../../node/report/direction.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
+import { betterDirectionOf } from '../../node/report/direction.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 import { categoriesOf } from '../../node/report/summary-metrics.ts';
 import { peerMetrics } from '../../node/webrtc/metrics.ts';
@@ -18,7 +18,7 @@ it.each([
   ['http_reqs', 'counter', 'count', null],
   ['my_share', 'rate', 'percent', null],
 ] as const)('for %s (%s, %s), %s is better', (metric, kind, unit, better) => {
-  expect(betterOf(metric, { kind, unit })).toBe(better);
+  expect(betterDirectionOf(metric, { kind, unit })).toBe(better);
 });
 
 it('the summary shows low percentiles of quality metrics, and separates audio from video', () => {
@@ -29,7 +29,7 @@ it('the summary shows low percentiles of quality metrics, and separates audio fr
   recorder.trend('webrtc_jitter', { media: 'video' }).record(9);
   const aggregate = createAggregate({ isWinner: () => true });
   const health = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
-  absorb(aggregate, 'node', { ...statistics.snapshot(), number: 1, startMs: 0, durationMs: 1000, health, load: [] });
+  addWindowToAggregate(aggregate, 'node', { ...statistics.snapshot(), number: 1, startMs: 0, durationMs: 1000, health, load: [] });
   expect(categoriesOf(aggregate, [{ type: 'webrtc', metrics: peerMetrics }], 1000)[0]?.metrics).toMatchObject([
     { metric: 'webrtc_frame_rate', values: { low: { p10: expect.closeTo(30, 0), p5: expect.closeTo(4, 0) } } },
     { metric: 'webrtc_jitter', values: { count: 2 } },

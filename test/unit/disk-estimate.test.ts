@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { estimateDiskBytes, windowBudgetBytes } from '../../node/report/disk-estimate.ts';
-import { STATISTICS_BOUNDS } from '../../node/report/stats.ts';
+import { STATISTICS_LIMITS } from '../../node/report/stats.ts';
 
 const SECONDS = 3 * 3600;
 const plan = { durationMs: SECONDS * 1000, groups: 3, hasArtifactStore: true };
@@ -21,7 +21,7 @@ it('gives a node a budget of 30 to 35 times its typical window volume', () => {
 it('budgets for a worker that fills all its series every second', () => {
   // Measured with 150 differently named HTTP requests: 914 series in 109 kB.
   const seriesBytes = 120;
-  const { seriesMax, overflowSeriesMax } = STATISTICS_BOUNDS;
+  const { seriesMax, overflowSeriesMax } = STATISTICS_LIMITS;
   const budgetBytes = windowBudgetBytes({ wallMsMax: plan.durationMs, stripes: [1] });
   expect(budgetBytes).toBeGreaterThan((seriesMax + overflowSeriesMax) * seriesBytes * SECONDS);
 });

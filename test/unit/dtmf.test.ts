@@ -9,7 +9,7 @@ import { createDtmfDetector, type DtmfPacket, dtmfPackets, isDtmfDigits, parseDt
 const timing = { clockRateHz: 8000, durationMs: 100, gapMs: 60, ptimeMs: 20 };
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
-function heard(packets: readonly DtmfPacket[], { clockRateHz = 8000, firstTimestamp = 0xffff_ff00 } = {}): [string, number][] {
+function detect(packets: readonly DtmfPacket[], { clockRateHz = 8000, firstTimestamp = 0xffff_ff00 } = {}): [string, number][] {
   const digits: [string, number][] = [];
   const detector = createDtmfDetector(clockRateHz, (digit, durationMs) => void digits.push([digit, Math.round(durationMs)]));
   for (const { payload, timestampOffset } of packets) detector.packet(payload, (firstTimestamp + timestampOffset) >>> 0);
@@ -50,7 +50,7 @@ describe('sending', () => {
     expect(new Set(packets.map(({ timestampOffset }) => timestampOffset))).toEqual(new Set([0, 0xffff, 2 * 0xffff]));
     expect(packets.filter(({ marker }) => marker)).toHaveLength(1);
     expect(packets.filter(({ payload }) => (payload[1] as number) >= 0x80)).toHaveLength(3);
-    expect(heard(packets, { clockRateHz: 48_000 })).toEqual([['5', 3000]]);
+    expect(detect(packets, { clockRateHz: 48_000 })).toEqual([['5', 3000]]);
   });
 
   it.each([
@@ -67,7 +67,7 @@ describe('sending', () => {
 
 describe('detection', () => {
   it('detects digits as sent, including repeated digits and across timestamp wraparound', () => {
-    expect(heard(dtmfPackets('1199*#AD', timing))).toEqual([...'1199*#AD'].map((digit) => [digit, 100]));
+    expect(detect(dtmfPackets('1199*#AD', timing))).toEqual([...'1199*#AD'].map((digit) => [digit, 100]));
   });
 
   it('detects each received digit once and in order under loss, duplication and reordering', () => {
@@ -82,7 +82,7 @@ describe('detection', () => {
         const begun = new Set<number>();
         for (const { timestampOffset } of arrived) if (timestampOffset >= Math.max(0, ...begun)) begun.add(timestampOffset);
         const expected = [...digits].filter((_, index) => begun.has(index * 1280));
-        expect(heard(arrived).map(([digit]) => digit)).toEqual(expected);
+        expect(detect(arrived).map(([digit]) => digit)).toEqual(expected);
       }),
       { seed: 1, numRuns: 500 },
     );
@@ -91,7 +91,7 @@ describe('detection', () => {
   it('keeps detecting after the sender resets its timestamps', () => {
     const first = dtmfPackets('1', timing);
     const second = dtmfPackets('2', timing).map((packet) => ({ ...packet, timestampOffset: -1_000_000 }));
-    expect(heard([...first, ...second]).map(([digit]) => digit)).toEqual(['1', '2']);
+    expect(detect([...first, ...second]).map(([digit]) => digit)).toEqual(['1', '2']);
   });
 
   it('rejects payloads that are not digits', () => {

@@ -4,18 +4,18 @@
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING } from '../../node/core/config.ts';
 import type { Entry, NodeId, VoteRequest } from '../../node/core/messages.ts';
-import { createOne, type OneNode, sentTo, VOTERS, written } from '../support/one-node.ts';
-import { createScribe, type Scribe } from '../support/scribe.ts';
+import { createSingleNode, type SingleNode, sentTo, VOTERS, written } from '../support/one-node.ts';
+import { createLogBuilder, type LogBuilder } from '../support/scribe.ts';
 
 const { leaseMs, electionStepMs } = DEFAULT_TIMING;
 /** The node under test is b. The founder a led term 1, and its two decisions made the five nodes the committee. */
-function voterB(): { scribe: Scribe; one: OneNode; committee: Entry } {
-  const scribe = createScribe();
+function voterB(): { scribe: LogBuilder; one: SingleNode; committee: Entry } {
+  const scribe = createLogBuilder();
   for (const node of VOTERS) if (node !== 'b') scribe.hello(node);
   const committee = scribe.found('a', VOTERS);
-  const one = createOne('b');
+  const one = createSingleNode('b');
   one.state.election.campaignAtMs = 4 * leaseMs;
-  one.learn(scribe.entries);
+  one.receiveEntries(scribe.entries);
   return { scribe, one, committee };
 }
 
@@ -27,14 +27,14 @@ const campaign = (over: Partial<VoteRequest> = {}): VoteRequest => ({
   chainLength: 2,
   ...over,
 });
-const voteResponse = (one: OneNode, from: NodeId, over: Partial<VoteRequest> = {}) =>
-  sentTo(one.hear(from, campaign(over)), from, 'vote-response')[0];
+const voteResponse = (one: SingleNode, from: NodeId, over: Partial<VoteRequest> = {}) =>
+  sentTo(one.receive(from, campaign(over)), from, 'vote-response')[0];
 
-function heartbeat(one: OneNode, from: NodeId, term: number): void {
-  one.give({ type: 'gossip', from, gossip: { type: 'heartbeat', term, heartbeat: 1, swarmMs: 0 } });
+function heartbeat(one: SingleNode, from: NodeId, term: number): void {
+  one.dispatch({ type: 'gossip', from, gossip: { type: 'heartbeat', term, heartbeat: 1, swarmMs: 0 } });
 }
 
-function untilCampaign(one: OneNode): number {
+function untilCampaign(one: SingleNode): number {
   for (let ms = 0; ms < 20_000; ms += 10) {
     one.tick(ms);
     if (one.state.election.campaign !== null) return ms;
@@ -45,7 +45,7 @@ function untilCampaign(one: OneNode): number {
 describe('a voter', () => {
   it('votes at most once per term, persists the vote before responding, and sends the vote entry', () => {
     const { one } = voterB();
-    const effects = one.hear('a', campaign());
+    const effects = one.receive('a', campaign());
     expect(written(effects, 'vote').map(({ body }) => body)).toEqual([{ term: 2, candidate: 'a' }]);
     expect(sentTo(effects, 'a', 'vote-response')[0]).toMatchObject({ granted: true, term: 2 });
     expect(sentTo(effects, 'a', 'entries')[0]?.entries.map(({ kind }) => kind)).toContain('vote');
@@ -57,7 +57,7 @@ describe('a voter', () => {
 
   it('persists and promises nothing for a pre-vote', () => {
     const { one } = voterB();
-    const effects = one.hear('a', campaign({ pre: true }));
+    const effects = one.receive('a', campaign({ pre: true }));
     expect(effects.persist).toEqual([]);
     expect(sentTo(effects, 'a', 'vote-response')[0]).toMatchObject({ granted: true, pre: true });
     expect(voteResponse(one, 'c', { pre: true })).toMatchObject({ granted: true });
@@ -115,16 +115,16 @@ describe('a voter', () => {
 
   it('rejects a candidate that is not in the committee', () => {
     const { scribe, one } = voterB();
-    one.learn([scribe.hello('stranger')]);
+    one.receiveEntries([scribe.hello('stranger')]);
     expect(voteResponse(one, 'stranger', { term: 2, chainTerm: 1, chainLength: 2 })).toMatchObject({ granted: false });
   });
 
   it('after a restart, abstains for one lease in case it made a promise, and remembers its vote', () => {
     const before = voterB().one;
-    const effects = before.hear('a', campaign({ term: 4 }));
+    const effects = before.receive('a', campaign({ term: 4 }));
     const entries = [...before.state.log.authors.values()].flat();
     expect(written(effects, 'vote')).toHaveLength(1);
-    const one = createOne('b', { incarnation: 2 }, { entries, windowLast: 0 });
+    const one = createSingleNode('b', { incarnation: 2 }, { entries, windowLast: 0 });
     expect(voteResponse(one, 'c', { term: 5 })).toMatchObject({ granted: false });
     one.at(leaseMs);
     expect(voteResponse(one, 'c', { term: 4 })).toMatchObject({ granted: false });
@@ -139,10 +139,10 @@ describe('a voter in a changing committee', () => {
   it('accepts the change once, and keeps that promise after a restart that lost the decision', () => {
     const before = voterB();
     const decision = joint(before);
-    expect(written(before.one.learn([decision]), 'accept')).toMatchObject([{ body: { term: 1, length: 3 } }]);
+    expect(written(before.one.receiveEntries([decision]), 'accept')).toMatchObject([{ body: { term: 1, length: 3 } }]);
     expect(written(before.one.tick(100), 'accept')).toEqual([]);
     const entries = [...before.one.state.log.authors.values()].flat().filter((entry) => entry !== decision);
-    const one = createOne('b', { incarnation: 2 }, { entries, windowLast: 0 });
+    const one = createSingleNode('b', { incarnation: 2 }, { entries, windowLast: 0 });
     one.tick(3 * leaseMs);
     expect(one.state.election.campaign, 'it lacks what it accepted').toBeNull();
     expect(voteResponse(one, 'c')).toMatchObject({ granted: false });
@@ -152,7 +152,7 @@ describe('a voter in a changing committee', () => {
   it('does not accept a change from a term before its last vote', () => {
     const voter = voterB();
     voteResponse(voter.one, 'c');
-    expect(written(voter.one.learn([joint(voter)]), 'accept')).toEqual([]);
+    expect(written(voter.one.receiveEntries([joint(voter)]), 'accept')).toEqual([]);
   });
 });
 
@@ -160,43 +160,43 @@ describe('a candidate', () => {
   const yes = { type: 'vote-response', term: 2, pre: true, granted: true, termMax: 1 } as const;
 
   it.each(VOTERS.slice(1).map((self, rank) => [self, rank] as const))('campaigns in committee order: %s', (self, rank) => {
-    const scribe = createScribe();
+    const scribe = createLogBuilder();
     scribe.found(
       'a',
       VOTERS,
       VOTERS.filter((node) => node !== self),
     );
-    const one = createOne(self);
+    const one = createSingleNode(self);
     one.state.election.campaignAtMs = 1;
-    one.learn(scribe.entries);
+    one.receiveEntries(scribe.entries);
     heartbeat(one, 'a', 1);
     expect(untilCampaign(one)).toBe(leaseMs + rank * electionStepMs);
   });
 
   it('that is still replicating the history lets all other voters campaign first', () => {
     const { one } = voterB();
-    one.give({ type: 'windows-held', held: new Map(), isCaughtUp: false, handedOverTo: null });
+    one.dispatch({ type: 'windows-held', held: new Map(), isCaughtUp: false, handedOverTo: null });
     expect(untilCampaign(one)).toBe(untilCampaign(voterB().one) + VOTERS.length * electionStepMs);
   });
 
   it('runs a pre-vote, votes for itself only with majority support, and leads once the votes are in the log', () => {
     const { scribe, one, committee } = voterB();
-    one.learn([scribe.hello('x')]);
-    one.give({ type: 'peer-up', peer: 'x' });
+    one.receiveEntries([scribe.hello('x')]);
+    one.dispatch({ type: 'peer-up', peer: 'x' });
     untilCampaign(one);
     expect(one.state.election.campaign).toMatchObject({ pre: true, term: 2 });
-    one.hear('a', yes);
-    one.hear('a', yes);
+    one.receive('a', yes);
+    one.receive('a', yes);
     expect(one.state.election.campaign?.pre).toBe(true);
-    const effects = one.hear('c', yes);
+    const effects = one.receive('c', yes);
     expect(written(effects, 'vote')).toMatchObject([{ body: { term: 2, candidate: 'b' } }]);
     const requests = effects.send.filter(({ message }) => message.type === 'vote-request');
     expect(requests).toEqual(['a', 'c', 'd', 'e'].map((to) => ({ to, message: campaign() })));
-    for (const voter of ['a', 'c']) one.hear(voter, { ...yes, pre: false });
+    for (const voter of ['a', 'c']) one.receive(voter, { ...yes, pre: false });
     expect(one.state.leader, 'vote responses are not votes').toBeNull();
-    one.learn([scribe.write('a', 'vote', { term: 2, candidate: 'b' })]);
+    one.receiveEntries([scribe.write('a', 'vote', { term: 2, candidate: 'b' })]);
     expect(one.state.leader).toBeNull();
-    const won = one.learn([scribe.write('c', 'vote', { term: 2, candidate: 'b' })]);
+    const won = one.receiveEntries([scribe.write('c', 'vote', { term: 2, candidate: 'b' })]);
     expect(written(won, 'lead')).toMatchObject([{ body: { term: 2, base: { author: 'a', seq: committee.seq } } }]);
     expect(won.report).toContainEqual({ event: 'became-coordinator', term: 2 });
   });
@@ -204,26 +204,26 @@ describe('a candidate', () => {
   it('that has requested votes ignores a late heartbeat from the old coordinator', () => {
     const { scribe, one } = voterB();
     untilCampaign(one);
-    for (const from of ['c', 'd']) one.hear(from, yes);
+    for (const from of ['c', 'd']) one.receive(from, yes);
     heartbeat(one, 'a', 1);
-    const won = one.learn(['c', 'd'].map((voter) => scribe.write(voter, 'vote', { term: 2, candidate: 'b' })));
+    const won = one.receiveEntries(['c', 'd'].map((voter) => scribe.write(voter, 'vote', { term: 2, candidate: 'b' })));
     expect(won.report).toContainEqual({ event: 'became-coordinator', term: 2 });
   });
 
   it('does not count vote responses of nodes outside the committee', () => {
     const { scribe, one } = voterB();
-    one.learn(['w', 'x', 'y'].map((node) => scribe.hello(node)));
+    one.receiveEntries(['w', 'x', 'y'].map((node) => scribe.hello(node)));
     untilCampaign(one);
-    for (const from of ['w', 'x', 'y', 'unheard-of']) one.hear(from, yes);
+    for (const from of ['w', 'x', 'y', 'unheard-of']) one.receive(from, yes);
     expect(one.state.election.campaign?.pre).toBe(true);
   });
 
   it('that is rejected for a stale term retries with a later one, and ignores implausible terms', () => {
     const { one } = voterB();
     untilCampaign(one);
-    one.hear('a', { ...yes, granted: false, termMax: 41 });
-    one.hear('c', { ...yes, granted: false, termMax: 500_000 });
-    for (let count = 0; count < 5; count++) one.hear('d', { ...yes, term: 7, granted: false, termMax: 900 * count });
+    one.receive('a', { ...yes, granted: false, termMax: 41 });
+    one.receive('c', { ...yes, granted: false, termMax: 500_000 });
+    for (let count = 0; count < 5; count++) one.receive('d', { ...yes, term: 7, granted: false, termMax: 900 * count });
     one.state.election.campaign = null;
     untilCampaign(one);
     expect(one.state.election.campaign).toMatchObject({ term: 42 });
@@ -232,8 +232,8 @@ describe('a candidate', () => {
   it('retries with the next term after a split vote', () => {
     const { scribe, one } = voterB();
     const atMs = untilCampaign(one);
-    for (const from of ['a', 'c']) one.hear(from, yes);
-    one.learn([scribe.write('d', 'vote', { term: 2, candidate: 'd' }), scribe.write('e', 'vote', { term: 2, candidate: 'd' })]);
+    for (const from of ['a', 'c']) one.receive(from, yes);
+    one.receiveEntries([scribe.write('d', 'vote', { term: 2, candidate: 'd' }), scribe.write('e', 'vote', { term: 2, candidate: 'd' })]);
     for (let ms = atMs; ms < atMs + 10_000 && one.state.election.campaign?.pre !== true; ms += 10) one.tick(ms);
     expect(one.state.election.campaign).toMatchObject({ pre: true, term: 3 });
     expect(one.state.leader).toBeNull();

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { delayImpairment, lossImpairment, mosOf, mosOfRFactor, playoutOf, type QualityInput, rFactorOf } from '../../node/media/emodel.ts';
 
-const undisturbed: QualityInput = { codec: 'PCMU', lossShare: 0, oneWayDelayMs: 0, jitterMs: 0 };
+const undisturbed: QualityInput = { codec: 'PCMU', lossRatio: 0, oneWayDelayMs: 0, jitterMs: 0 };
 
 describe('ratings', () => {
   it('has R = 93.2 and MOS 4.41 with all defaults (G.107, 7.7)', () => {
@@ -66,11 +66,11 @@ describe('ratings', () => {
 
 describe('jitter', () => {
   it('adds the delay of a buffer of four mean deviations, and late loss beyond 200 ms', () => {
-    expect(playoutOf(0)).toEqual({ delayMs: 0, lateShare: 0 });
+    expect(playoutOf(0)).toEqual({ delayMs: 0, lateRatio: 0 });
     expect(playoutOf(10).delayMs).toBeCloseTo(28.28, 2);
-    expect(playoutOf(70.7)).toMatchObject({ lateShare: 0 });
-    expect(playoutOf(71).lateShare).toBeLessThan(0.001);
-    expect(playoutOf(141.42).lateShare).toBeCloseTo((Math.exp(-2) - Math.exp(-4)) / 2, 4);
+    expect(playoutOf(70.7)).toMatchObject({ lateRatio: 0 });
+    expect(playoutOf(71).lateRatio).toBeLessThan(0.001);
+    expect(playoutOf(141.42).lateRatio).toBeCloseTo((Math.exp(-2) - Math.exp(-4)) / 2, 4);
   });
 });
 
@@ -79,14 +79,14 @@ it('never improves with more loss, burstiness, delay or jitter, and stays within
   const ms = fc.double({ min: 0, max: 3000, noNaN: true });
   const input = fc.record({
     codec: fc.constantFrom('PCMU', 'PCMA', 'opus', 'G729'),
-    lossShare: share,
+    lossRatio: share,
     burstRatio: fc.double({ min: 1, max: 10, noNaN: true }),
     oneWayDelayMs: ms,
     jitterMs: ms,
   });
   fc.assert(
     fc.property(input, fc.constantFrom('lossShare', 'burstRatio', 'oneWayDelayMs', 'jitterMs'), share, (better, key, more) => {
-      const worse = { ...better, [key]: key === 'lossShare' ? Math.min(1, better.lossShare + more) : better[key] + more * 1000 };
+      const worse = { ...better, [key]: key === 'lossShare' ? Math.min(1, better.lossRatio + more) : better[key] + more * 1000 };
       const a = mosOf(better) as number;
       const b = mosOf(worse) as number;
       // In the Recommendation, Idte dips to -0.2 around 1 ms compared with 0 at no delay, which is 0.002 MOS.

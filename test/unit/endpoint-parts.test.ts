@@ -3,20 +3,20 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { lookUp, parseJsonPath } from '../../node/base/json-path.ts';
+import { getAtJsonPath, parseJsonPath } from '../../node/base/json-path.ts';
 import { networkCause } from '../../node/base/network-cause.ts';
 import { createRng } from '../../node/base/rng.ts';
-import { parseLine } from '../../node/endpoints/exec/contract.ts';
+import { parseProgramLine } from '../../node/endpoints/exec/contract.ts';
 import { createLineSplitter } from '../../node/endpoints/exec/lines.ts';
-import { optionsShape } from '../../node/endpoints/http/options.ts';
-import { type Answer, compileCapture, compileCheck, lazyJson } from '../../node/http/checks.ts';
+import { optionsSchema } from '../../node/endpoints/http/options.ts';
+import { type CheckedResponse, compileCapture, compileCheck, lazyJson } from '../../node/http/checks.ts';
 import { resolveLocation, splitUrl } from '../../node/http/url.ts';
-import { checkShape } from '../../node/plan/call-shape.ts';
-import { drawThinkMs, isStatusIn, statusesShape, thinkShape } from '../../node/plan/option-shapes.ts';
+import { checkSchema } from '../../node/plan/call-shape.ts';
+import { drawThinkMs, isStatusIn, statusesSchema, thinkSchema } from '../../node/plan/option-shapes.ts';
 import { compileJsonTemplate, compileTemplate, missingNames } from '../../node/plan/template.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 import { endpointTypesOf } from '../../node/runtime/registry.ts';
-import { Gaps, SentIds } from '../../node/websocket/gaps.ts';
+import { GapDetector, MessageIdParser } from '../../node/websocket/gaps.ts';
 import { createAdmission } from '../../node/worker/targets.ts';
 
 describe('templates', () => {
@@ -53,7 +53,7 @@ it.each([
   ['$.__proto__', {}, undefined],
   ['$.a.b', { a: null }, undefined],
   ['$.length', 'text', undefined],
-])('json path %s', (path, value, found) => expect(lookUp(value, parseJsonPath(path) ?? [])).toEqual(found));
+])('json path %s', (path, value, found) => expect(getAtJsonPath(value, parseJsonPath(path) ?? [])).toEqual(found));
 
 it.each(['', '$.', 'a..b', 'a[', 'a[x]', 'a b', '$.*', '$..a'])('rejects the path "%s"', (path) =>
   expect(parseJsonPath(path)).toBeUndefined(),
@@ -62,7 +62,7 @@ it.each(['', '$.', 'a..b', 'a[', 'a[x]', 'a b', '$.*', '$..a'])('rejects the pat
 it('draws non-negative think times with the expected mean', () => {
   const rng = createRng(7);
   const mean = (written: unknown): number => {
-    const think = thinkShape.parse(written);
+    const think = thinkSchema.parse(written);
     const drawn = Array.from({ length: 4000 }, () => drawThinkMs(think, rng.float));
     expect(Math.min(...drawn)).toBeGreaterThanOrEqual(0);
     return drawn.reduce((sum, each) => sum + each, 0) / drawn.length;
@@ -79,17 +79,17 @@ it.each([
   ['2xx', 300, false],
   ['200-204', 204, true],
   [[201, '4xx'], 404, true],
-])('status %j includes %i: %s', (written, status, is) => expect(isStatusIn(status, statusesShape.parse(written))).toBe(is));
+])('status %j includes %i: %s', (written, status, is) => expect(isStatusIn(status, statusesSchema.parse(written))).toBe(is));
 
 describe('checks', () => {
   const text = JSON.stringify({ ok: true, n: 5, list: [{ id: 'x1' }] });
-  const answer: Answer = {
+  const answer: CheckedResponse = {
     status: 200,
     headers: () => ({ 'content-type': 'application/json', vary: ['a', 'b'] }),
     text,
     json: lazyJson(text),
     durationMs: 120,
-    fill: (template) => template.render({ 'data.type': 'json' }),
+    render: (template) => template.render({ 'data.type': 'json' }),
     random: () => 0.9,
   };
   it.each([
@@ -106,17 +106,17 @@ describe('checks', () => {
     [{ durationBelow: '100ms' }, false, 'duration below 100ms'],
     [{ name: 'own', durationBelow: '1s' }, true, 'own'],
   ])('%j', (written, holds, name) => {
-    const check = compileCheck(checkShape.parse(written), createStatistics());
-    expect([check.holds(answer), check.name]).toEqual([holds, name]);
+    const check = compileCheck(checkSchema.parse(written), createStatistics());
+    expect([check.passes(answer), check.name]).toEqual([holds, name]);
   });
 
   it.each([{ status: 200, bodyContains: 'x' }, {}, { status: 200, equals: 1 }, { json: 'a..b' }, { bodyMatches: '(' }])(
     'rejects %j',
-    (written) => expect(checkShape.safeParse(written).success).toBe(false),
+    (written) => expect(checkSchema.safeParse(written).success).toBe(false),
   );
 
   it('captures text, or undefined if nothing matches', () => {
-    const take = (options: object): string | undefined => compileCapture('c', options).take(answer);
+    const take = (options: object): string | undefined => compileCapture('c', options).extract(answer);
     expect(take({ json: '$.n' })).toBe('5');
     expect(take({ json: '$.gone' })).toBeUndefined();
     expect(take({ header: 'Content-Type' })).toBe('application/json');
@@ -126,7 +126,7 @@ describe('checks', () => {
 });
 
 it('reports every invalid option with its path', () => {
-  const result = optionsShape.safeParse({
+  const result = optionsSchema.safeParse({
     timeout: 5,
     retires: 1,
     requests: [
@@ -195,12 +195,12 @@ it.each([
   ['{"type":"ready","extra":1}', 'string'],
   ['null', 'string'],
   ['{', 'string'],
-])('line %s', (line, kind) => expect(typeof parseLine(line)).toBe(kind));
+])('line %s', (line, kind) => expect(typeof parseProgramLine(line)).toBe(kind));
 
 it('counts the gaps in the sequence numbers of each sender', () => {
   const seen: boolean[] = [];
-  const gaps = new Gaps(new SentIds(), { add: (pass, count = 1) => void seen.push(...Array(count).fill(pass)) });
-  for (const id of ['a.0.5', 'a.0.6', 'b.0.0', 'a.0.9', 'a.0.8', 'odd', 'b.0.1']) gaps.note(id);
+  const gaps = new GapDetector(new MessageIdParser(), { add: (pass, count = 1) => void seen.push(...Array(count).fill(pass)) });
+  for (const id of ['a.0.5', 'a.0.6', 'b.0.0', 'a.0.9', 'a.0.8', 'odd', 'b.0.1']) gaps.record(id);
   expect(seen.filter((pass) => !pass)).toHaveLength(2);
   expect(seen.filter((pass) => pass)).toHaveLength(7);
 });

@@ -5,7 +5,7 @@ import type { EntryDraft } from '../../node/core/messages.ts';
 import { createEntryCodec, ENTRY_BYTES_MAX } from '../../node/wire/entry-codec.ts';
 import { createMessageCodec } from '../../node/wire/message-codec.ts';
 import { wireBodyOf } from '../../node/wire/node-role.ts';
-import { isSignedOrder, signOrder } from '../../node/wire/order-codec.ts';
+import { isSignedCommand, signCommand } from '../../node/wire/order-codec.ts';
 import { author, entryCodec, operator, SWARM, sampleBodies, sampleEntries, sampleOrders } from '../support/wire-samples.ts';
 
 const codeOf = (result: { ok: boolean; problems?: readonly { code: string }[] }): string =>
@@ -132,7 +132,7 @@ describe('messages', () => {
       entries: [entryCodec.encode(first), forged((parts) => parts.with(4, 'coup')), entryCodec.encode(second)],
     });
     const decoded = messageCodec.decodeMessage(bytes);
-    expect(decoded).toEqual({ ok: true, value: { message: { type: 'entries', entries: [first, second] }, refusedEntries: 1 } });
+    expect(decoded).toEqual({ ok: true, value: { message: { type: 'entries', entries: [first, second] }, rejectedEntries: 1 } });
   });
 
   it.each([
@@ -166,11 +166,11 @@ describe('operator commands', () => {
   const verify = (bytes: Uint8Array, signature: Uint8Array): boolean => verifyByKey(operator.publicKey, bytes, signature);
 
   it.each(Object.values(sampleOrders))('of kind $order are valid only if signed by the operator of this swarm', (order) => {
-    const signed = signOrder(SWARM, order, operator.sign);
-    expect(isSignedOrder(SWARM, signed, verify)).toBe(true);
-    expect(isSignedOrder('another-swarm', signed, verify)).toBe(false);
-    expect(isSignedOrder(SWARM, { ...signed, order: { ...order, runId: 'run-2' } as never }, verify)).toBe(false);
-    expect(isSignedOrder(SWARM, signOrder(SWARM, order, author.sign), verify)).toBe(false);
-    expect(isSignedOrder(SWARM, { order: undefined as never, signature: signed.signature }, verify)).toBe(false);
+    const signed = signCommand(SWARM, order, operator.sign);
+    expect(isSignedCommand(SWARM, signed, verify)).toBe(true);
+    expect(isSignedCommand('another-swarm', signed, verify)).toBe(false);
+    expect(isSignedCommand(SWARM, { ...signed, order: { ...order, runId: 'run-2' } as never }, verify)).toBe(false);
+    expect(isSignedCommand(SWARM, signCommand(SWARM, order, author.sign), verify)).toBe(false);
+    expect(isSignedCommand(SWARM, { order: undefined as never, signature: signed.signature }, verify)).toBe(false);
   });
 });

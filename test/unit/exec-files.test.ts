@@ -2,13 +2,13 @@
 
 import { expect, it } from 'vitest';
 import { endpointType } from '../../node/endpoints/exec/index.ts';
-import { optionsShape } from '../../node/endpoints/exec/options.ts';
+import { optionsSchema } from '../../node/endpoints/exec/options.ts';
 import { filesOf } from '../support/scenarios.ts';
 
 const XML = '<scenario><nop><action><exec play_pcap_audio="media/a.pcap"/></action></nop></scenario>';
 
 it('bundles the files named in command, settings and environment, and the media of a SIPp scenario', () => {
-  const options = optionsShape.parse({
+  const options = optionsSchema.parse({
     command: ['python3', './run.py', '--config=./config.ini', '--log=./new.log', './missing.py'],
     settings: {
       data: './extras/sim/data',
@@ -32,7 +32,7 @@ it('bundles the files named in command, settings and environment, and the media 
     ['settings.data', 'file ./extras/sim/data does not exist'],
     ['settings.scenario', './calls/call.xml plays media/a.pcap, which does not exist'],
   ]);
-  expect(endpointType.remarks?.(options, {}, files).map(({ key, message }) => [key, message])).toEqual([
+  expect(endpointType.warnings?.(options, {}, files).map(({ key, message }) => [key, message])).toEqual([
     ['settings.lists[0].path', 'file ./missing.txt does not exist, so it is not copied to the nodes'],
   ]);
   expect(asked).toEqual(expect.arrayContaining(['./run.py', './config.ini', './calls/call.xml', 'calls/media/a.pcap', './key.pem']));

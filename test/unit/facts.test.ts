@@ -2,12 +2,12 @@
 
 import { describe, expect, it } from 'vitest';
 import { hasLeft } from '../../node/core/leader.ts';
-import { createOne } from '../support/one-node.ts';
-import { createScribe, factsOf } from '../support/scribe.ts';
+import { createSingleNode } from '../support/one-node.ts';
+import { createLogBuilder, factsOf } from '../support/scribe.ts';
 
 describe('facts', () => {
   it('clear the released shards of a node when it rejoins, but not those of other nodes', () => {
-    const scribe = createScribe();
+    const scribe = createLogBuilder();
     const claims = [{ shard: 3, epoch: 1 }];
     for (const node of ['a', 'b']) {
       scribe.hello(node);
@@ -19,18 +19,18 @@ describe('facts', () => {
     const facts = factsOf(scribe.entries);
     expect([...facts.releases]).toEqual(['3.1/b']);
     expect([facts.leaving, facts.byes].map((set) => [...set])).toEqual([['b'], ['b']]);
-    const { state, learn } = createOne('z');
-    learn(scribe.entries);
+    const { state, receiveEntries } = createSingleNode('z');
+    receiveEntries(scribe.entries);
     expect(['a', 'b'].map((node) => hasLeft(state, node))).toEqual([false, true]);
   });
 
   it('ignore and count commands that are unsigned or stored under the wrong entry kind', () => {
-    const scribe = createScribe();
+    const scribe = createLogBuilder();
     const manifest = scribe.manifest('a');
     if (manifest.kind !== 'manifest') throw new Error('expected a manifest');
     scribe.write('a', 'stop', manifest.body);
     scribe.write('a', 'manifest', { ...manifest.body, signature: new Uint8Array([0]) });
     const facts = factsOf(scribe.entries);
-    expect([facts.orders.length, facts.ignored]).toEqual([1, 2]);
+    expect([facts.commands.length, facts.ignored]).toEqual([1, 2]);
   });
 });

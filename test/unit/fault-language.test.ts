@@ -5,18 +5,18 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import type { Result } from '../../node/base/errors.ts';
-import { breakOrder, exampleText, healOrder } from '../../node/commands/parts/fault-orders.ts';
+import { buildBreakCommand, buildHealCommand, exampleText } from '../../node/commands/parts/fault-orders.ts';
 import { type KnownHost, planFaults } from '../../node/commands/parts/fault-plan.ts';
 import { renderFaultPlan } from '../../node/commands/parts/fault-plan-view.ts';
-import { isFaultOrder } from '../../node/goblin/words.ts';
-import type { BreakWish } from '../../node/plan/fault-words.ts';
+import { isFaultCommand } from '../../node/goblin/words.ts';
+import type { BreakRequest } from '../../node/plan/fault-words.ts';
 import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
 import type { StatusView } from '../../node/runtime/node-status.ts';
 import { parseScoutFile } from '../../node/scout/allow-file.ts';
 import { parseScenario } from '../../scenarios/parse.ts';
 import { renderProblem, renderProblems } from '../../scenarios/problems.ts';
 import { typeRowOf } from '../../tools/console/server/fault-rows.ts';
-import { plainKinds } from '../support/scenarios.ts';
+import { mockEndpointKinds } from '../support/scenarios.ts';
 
 const faultTypes = await loadFaultTypes();
 const HEAD = `name: t
@@ -24,7 +24,7 @@ groups: { web: { type: http, load: { endpoints: 1, shape: [{ step: 100%, for: 10
 `;
 const STEADY = 'steady: { http_req_failed: rate<0.01 }\n';
 
-const parse = (text: string) => parseScenario(HEAD + text, 's.yaml', { endpointTypes: plainKinds, faultTypes });
+const parse = (text: string) => parseScenario(HEAD + text, 's.yaml', { endpointTypes: mockEndpointKinds, faultTypes });
 const complaints = (result: Result<unknown>): string[] => (result.ok ? [] : result.problems.map((problem) => renderProblem(problem)));
 
 function taken<T>(result: Result<T>): T {
@@ -139,12 +139,12 @@ describe('manual faults', () => {
     nodes: ['scout', 'load'].map((role) => ({ role, state: 'live', labels: { zone: 'a' } })),
     plays: ['store-gone', 'cut'].map((name) => ({ name, type: 'cut', isByHand: false })),
   } as unknown as StatusView;
-  const order = (wish: BreakWish, now = status) => breakOrder(now, 'h1', wish, faultTypes);
+  const order = (wish: BreakRequest, now = status) => buildBreakCommand(now, 'h1', wish, faultTypes);
 
   it.each([...faultTypes.values()])('the listed example of $type is a valid command', (type) => {
     const given = taken(order({ fault: type.type, options: exampleText(type), for: typeRowOf(type).isMoment ? undefined : '30s' }));
     expect(given).toMatchObject({ fault: { fault: { type: type.type, options: type.example } } });
-    expect(given.order === 'fault' && isFaultOrder(given.fault)).toBe(true);
+    expect(given.order === 'fault' && isFaultCommand(given.fault)).toBe(true);
   });
 
   it('distinguishes a new fault from a scenario fault with the same name', () => {
@@ -164,7 +164,7 @@ describe('manual faults', () => {
 
   it.each([{ phase: 'draining' as const }, { silentMs: 4000 }])('allows healing but not injecting with %j', (change) => {
     const now = { ...status, ...change };
-    expect([order({ fault: 'cut' }, now).ok, healOrder(now, 'h2', null).ok, healOrder(now, 'h3', 'other').ok]).toEqual([
+    expect([order({ fault: 'cut' }, now).ok, buildHealCommand(now, 'h2', null).ok, buildHealCommand(now, 'h3', 'other').ok]).toEqual([
       false,
       true,
       false,

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { type FetchInit, fetchReportFiles } from '../../node/runtime/fetch-report.ts';
-import { decodeFilePart, encodeFilePart, Lender, PART_BYTES, parseFileRequest } from '../../node/runtime/run-files.ts';
+import { decodeFilePart, encodeFilePart, PART_BYTES, parseFileRequest, ReportServer } from '../../node/runtime/run-files.ts';
 import { RUN_FILES } from '../../node/runtime/run-folder.ts';
-import { createHandClock } from '../support/hand-clock.ts';
+import { createManualRuntimeClock } from '../support/hand-clock.ts';
 
 let root: string;
 const lent = (name = ''): string => join(root, 'coordinator', name);
@@ -21,15 +21,22 @@ beforeEach(() => {
   writeFileSync(lent(RUN_FILES.facts), '"facts"');
   writeFileSync(lent(RUN_FILES.timeline), '"timeline"');
   writeFileSync(lent(RUN_FILES.heat), '"heat"');
-  writeFileSync(lent(RUN_FILES.lentAnalysis), JSON.stringify({ timeline: 'analyzed timeline', heat: 'analyzed heat' }));
+  writeFileSync(lent(RUN_FILES.servedAnalysis), JSON.stringify({ timeline: 'analyzed timeline', heat: 'analyzed heat' }));
   writeFileSync(lent(RUN_FILES.windows), WINDOWS);
   writeFileSync(own(RUN_FILES.windows), 'own');
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-const serve: FetchInit['ask'] = (request) => encodeFilePart(lent(), request);
+const serve: FetchInit['request'] = (request) => encodeFilePart(lent(), request);
 const fetchWith = (init: Partial<FetchInit>): Promise<boolean> =>
-  fetchReportFiles({ folder: own(), clock: createHandClock(), ask: serve, hasWindows: false, hasArtifactStore: true, ...init });
+  fetchReportFiles({
+    folder: own(),
+    clock: createManualRuntimeClock(),
+    request: serve,
+    hasWindows: false,
+    hasArtifactStore: true,
+    ...init,
+  });
 const textOf = (name: string): string => readFileSync(own(name), 'utf8');
 
 it('compresses a part with a zstd window sized to its content', async () => {
@@ -44,7 +51,7 @@ describe('a witness', () => {
   it('fetches the report first, then the windows with several parts in flight', async () => {
     const files = new Set<string>();
     let [inFlight, inFlightMost] = [0, 0];
-    const ask: FetchInit['ask'] = async (request) => {
+    const request: FetchInit['request'] = async (request) => {
       files.add(request.file);
       inFlight += request.file === RUN_FILES.windows ? 1 : 0;
       inFlightMost = Math.max(inFlightMost, inFlight);
@@ -52,7 +59,7 @@ describe('a witness', () => {
       inFlight -= request.file === RUN_FILES.windows ? 1 : 0;
       return part;
     };
-    expect(await fetchWith({ ask })).toBe(true);
+    expect(await fetchWith({ request })).toBe(true);
     expect([...files].slice(2)).toEqual([RUN_FILES.windows, RUN_FILES.checkpoint]);
     expect(inFlightMost).toBeGreaterThanOrEqual(4);
     expect(readFileSync(own(RUN_FILES.windows)).equals(WINDOWS)).toBe(true);
@@ -60,14 +67,14 @@ describe('a witness', () => {
   });
 
   it('abandons a stalled download of the windows after a few seconds and keeps the analysis', async () => {
-    const clock = createHandClock();
+    const clock = createManualRuntimeClock();
     const stalled = Promise.withResolvers<void>();
-    const ask: FetchInit['ask'] = (request) => {
+    const request: FetchInit['request'] = (request) => {
       if (request.file !== RUN_FILES.windows) return serve(request);
       stalled.resolve();
       return new Promise(() => {});
     };
-    const fetched = fetchWith({ clock, ask });
+    const fetched = fetchWith({ clock, request });
     await stalled.promise;
     await clock.advance(3000);
     expect(await fetched).toBe(false);
@@ -77,9 +84,9 @@ describe('a witness', () => {
 
   it('requests a lost part again', async () => {
     const clock = { nowMs: () => 0, after: (_ms: number, callback: () => void) => clearImmediate.bind(null, setImmediate(callback)) };
-    const ask = vi.fn(serve).mockResolvedValueOnce(null);
-    expect(await fetchWith({ clock, ask })).toBe(true);
-    expect(ask.mock.calls.filter(([{ offset }]) => offset === 0)).toHaveLength(5);
+    const request = vi.fn(serve).mockResolvedValueOnce(null);
+    expect(await fetchWith({ clock, request })).toBe(true);
+    expect(request.mock.calls.filter(([{ offset }]) => offset === 0)).toHaveLength(5);
     expect(textOf(RUN_FILES.facts)).toBe('"facts"');
   });
 
@@ -101,13 +108,13 @@ describe('a coordinator', () => {
   );
 
   it('stays while a connected witness sends requests, and exits when it disconnects', async () => {
-    const clock = createHandClock();
-    const lender = new Lender(clock);
+    const clock = createManualRuntimeClock();
+    const lender = new ReportServer(clock);
     let peers = ['witness'];
     const left = vi.fn();
-    void lender.untilNobodyAsks(['witness', 'absent'], () => peers).then(left);
+    void lender.waitUntilIdle(['witness', 'absent'], () => peers).then(left);
     await clock.advance(15_000);
-    lender.asked('witness');
+    lender.recordRequest('witness');
     await clock.advance(15_000);
     expect(left).not.toHaveBeenCalled();
     peers = [];

@@ -3,10 +3,10 @@
 
 import { describe, expect, it } from 'vitest';
 import { networkDetail } from '../../node/base/network-cause.ts';
-import { generatorText, keptOutBy, troubleOf } from '../../node/report/cause-words.ts';
-import { firstReason } from '../../node/report/first-reason.ts';
+import { diagnoseError, generatorErrorText, likelyJoinError } from '../../node/report/cause-words.ts';
+import { mainReasonOf } from '../../node/report/first-reason.ts';
 import { summarize } from '../../node/report/summary.ts';
-import type { Reason, Summary } from '../../node/report/summary-types.ts';
+import type { Summary, VerdictReason } from '../../node/report/summary-types.ts';
 import { renderSummary } from '../../tools/scoreboard/summary.ts';
 import { sampleAggregate, sampleFacts } from '../support/sample-run.ts';
 
@@ -20,7 +20,7 @@ const REFUSED = {
 } as const;
 
 /** Returns the sample summary with this reason and error. With `isSilent`, every request failed. */
-function failed(reason: Reason, isSilent: boolean, error: Summary['errors']['causes'][number] = REFUSED): Summary {
+function failed(reason: VerdictReason, isSilent: boolean, error: Summary['errors']['causes'][number] = REFUSED): Summary {
   const row = { name: 'home', type: 'http', group: null, ratePerS: 1, p50: null, p95: null, p99: null, max: null };
   return {
     ...sample,
@@ -29,22 +29,26 @@ function failed(reason: Reason, isSilent: boolean, error: Summary['errors']['cau
     requests: { rows: [{ ...row, count: isSilent ? error.count : 10_000, failed: error.count }], leftOut: 0 },
   };
 }
-const NOT_MET: Reason = { code: 'threshold-failed', level: 'fail', message: '1 of 2 thresholds not met: http_req_duration p(95)<300' };
+const NOT_MET: VerdictReason = {
+  code: 'threshold-failed',
+  level: 'fail',
+  message: '1 of 2 thresholds not met: http_req_duration p(95)<300',
+};
 
 describe('the first reason', () => {
   it('is the lack of any response, ahead of thresholds', () => {
-    const { text, remedy } = firstReason(failed(NOT_MET, true));
+    const { text, hint } = mainReasonOf(failed(NOT_MET, true));
     expect(text).toBe('no response from 127.0.0.1:8099: connection refused, 119 of 119 errors');
-    expect(remedy).toContain('start the service');
+    expect(hint).toContain('start the service');
   });
 
   it('is the threshold when most requests got a response', () => {
-    expect(firstReason(failed(NOT_MET, false))).toEqual({ text: NOT_MET.message, remedy: null });
+    expect(mainReasonOf(failed(NOT_MET, false))).toEqual({ text: NOT_MET.message, hint: null });
   });
 
   it('of a passing run includes its warnings', () => {
     const remark = 'checks failed, but no threshold covers them (viewers)';
-    expect(firstReason(sample)).toEqual({ text: `all thresholds are met; 0.20 % of the ${remark}`, remedy: null });
+    expect(mainReasonOf(sample)).toEqual({ text: `all thresholds are met; 0.20 % of the ${remark}`, hint: null });
     const { thresholds, ...facts } = sampleFacts();
     const judged = thresholds.map((threshold) => ({ ...threshold, metric: 'checks', tags: {} }));
     expect(summarize(sampleAggregate(), { ...facts, thresholds: judged }).verdict.reasons.map(({ code }) => code)).not.toContain('remarks');
@@ -53,15 +57,15 @@ describe('the first reason', () => {
   it('of endpoints that never joined is the rejected login, even if other errors are more frequent', () => {
     const login = { ...REFUSED, cause: 'status-401', count: 2, example: 'log in answered 401' };
     const later = { ...REFUSED, cause: 'status-404', count: 6, example: 'order answered 404' };
-    expect(keptOutBy([later, login])).toBe(login);
+    expect(likelyJoinError([later, login])).toBe(login);
     const run = failed({ code: 'not-in', level: 'fail', message: '2 of 6' }, false, later);
     const errors = { targetTotal: 8, generatorTotal: 0, causes: [later, login] };
-    expect(firstReason({ ...run, errors })).toEqual({ text: '2 of 6', remedy: "check the endpoints' credentials and login steps" });
+    expect(mainReasonOf({ ...run, errors })).toEqual({ text: '2 of 6', hint: "check the endpoints' credentials and login steps" });
   });
 
   const HUNG = { ...REFUSED, cause: 'timeout', example: 'home at 127.0.0.1:8099: no answer within 5000 ms' };
   const BROKEN = { ...REFUSED, cause: 'status-500', count: 50, example: 'home answered 500' };
-  it.each<[string, Reason['code'], Partial<Summary['errors']['causes'][number]>[], boolean, string, string]>([
+  it.each<[string, VerdictReason['code'], Partial<Summary['errors']['causes'][number]>[], boolean, string, string]>([
     ['a service hangs', 'threshold-failed', [HUNG], true, 'no response from 127.0.0.1:8099: request timed out, 119 of 119 errors', 'hung'],
     [
       'a few requests failed differently',
@@ -108,15 +112,15 @@ describe('the first reason', () => {
     const causes = errors.map((error) => ({ ...REFUSED, ...error }));
     const targetTotal = causes.reduce((sum, { count }) => sum + count, 0);
     const summary = failed({ code, level: 'fail', message }, isSilent, { ...REFUSED, count: targetTotal });
-    const told = firstReason({ ...summary, errors: { targetTotal, generatorTotal: 0, causes } });
-    expect(told).toEqual({ text, remedy: expect.stringContaining(remedy) });
+    const told = mainReasonOf({ ...summary, errors: { targetTotal, generatorTotal: 0, causes } });
+    expect(told).toEqual({ text, hint: expect.stringContaining(remedy) });
   });
 
   it('does not attribute the errors of several requests to one address', () => {
     const summary = failed(NOT_MET, true);
     const [row] = summary.requests?.rows ?? [];
     const rows = row === undefined ? [] : [row, { ...row, name: 'other' }].map((each) => ({ ...each, count: 60, failed: 60 }));
-    expect(firstReason({ ...summary, requests: { rows, leftOut: 0 } }).text).toBe(
+    expect(mainReasonOf({ ...summary, requests: { rows, leftOut: 0 } }).text).toBe(
       'no response: connection refused, for example at 127.0.0.1:8099, 119 of 119 errors',
     );
   });
@@ -128,23 +132,23 @@ describe('the first reason', () => {
     ['load-missing', 'node-lost', '`lose-node` fault'],
     ['tainted', undefined, '--summary-mode full'],
   ] as const)('gives a hint for %s with the cause %s', (code, cause, advice) => {
-    const { remedy } = firstReason(failed({ code, level: 'taint', message: '', ...(cause && { cause }) }, false));
-    expect(remedy).toContain(advice);
-    expect(remedy?.includes('more nodes')).toBe(cause === 'saturated');
+    const { hint } = mainReasonOf(failed({ code, level: 'taint', message: '', ...(cause && { cause }) }, false));
+    expect(hint).toContain(advice);
+    expect(hint?.includes('more nodes')).toBe(cause === 'saturated');
   });
 
   it('suggests more nodes for missing capacity, but not for a missing type', () => {
-    const unplaceable = (message: string): Reason => ({ code: 'unplaceable', level: 'fail', message });
-    expect(firstReason(failed(unplaceable('needs 445 millicores'), true)).remedy).toContain('more nodes');
-    expect(firstReason(failed(unplaceable('no node has type sipp'), true)).remedy).toBeNull();
-    expect(firstReason(failed({ ...unplaceable('reworded'), cause: 'capacity' }, true)).remedy).toContain('more nodes');
-    expect(firstReason(failed({ ...unplaceable('no type millicores'), cause: 'constraints' }, true)).remedy).toBeNull();
+    const unplaceable = (message: string): VerdictReason => ({ code: 'unplaceable', level: 'fail', message });
+    expect(mainReasonOf(failed(unplaceable('needs 445 millicores'), true)).hint).toContain('more nodes');
+    expect(mainReasonOf(failed(unplaceable('no node has type sipp'), true)).hint).toBeNull();
+    expect(mainReasonOf(failed({ ...unplaceable('reworded'), cause: 'capacity' }, true)).hint).toContain('more nodes');
+    expect(mainReasonOf(failed({ ...unplaceable('no type millicores'), cause: 'constraints' }, true)).hint).toBeNull();
   });
 
   it('is printed between the verdict and the report path, untruncated without a terminal', () => {
     const example = `home at ${'very-'.repeat(20)}long.example: self-signed certificate`;
     const summary = failed(NOT_MET, true, { ...REFUSED, cause: 'tls', example });
-    const lines = renderSummary(summary, { color: false, columns: 80, isEndless: true });
+    const lines = renderSummary(summary, { color: false, columns: 80, isUnlimitedWidth: true });
     const [verdict, reason, remedy, report] = lines.slice(-4);
     expect(verdict).toMatch(/^ {2}FAIL {2}demo .*exit 99/);
     expect(reason).toMatch(/long\.example: the certificate is not trusted \(self-signed certificate\), 119 of 119 errors$/);
@@ -172,11 +176,11 @@ describe('the description of a cause', () => {
     ],
     ['register-connect-refused', 'at shop.example: ECONNREFUSED', 'connection refused', 'start the service'],
   ])('%s', (cause, example, text, remedy) => {
-    expect(troubleOf({ cause, example })).toMatchObject({
-      isSilence: true,
+    expect(diagnoseError({ cause, example })).toMatchObject({
+      isNoResponse: true,
       text,
-      place: 'shop.example',
-      remedy: expect.stringContaining(remedy),
+      address: 'shop.example',
+      hint: expect.stringContaining(remedy),
     });
   });
 
@@ -185,7 +189,7 @@ describe('the description of a cause', () => {
     ['connect-timeout', 'at shop.example: no connection within 5000 ms', 'connection timed out', 'firewall'],
     ['connect-timeout', 'at shop.example: no answer to the upgrade within 5000 ms', 'no response to the WebSocket handshake', 'hung'],
   ])('%s: %s', (cause, example, text, remedy) => {
-    expect(troubleOf({ cause, example })).toMatchObject({ isSilence: true, text, remedy: expect.stringContaining(remedy) });
+    expect(diagnoseError({ cause, example })).toMatchObject({ isNoResponse: true, text, hint: expect.stringContaining(remedy) });
   });
 
   it.each([
@@ -197,11 +201,11 @@ describe('the description of a cause', () => {
     ['closed-1006', 'connection lost'],
     ['join-timeout', 'join timeout'],
   ])('%s: the target responded', (cause, text) => {
-    expect(troubleOf({ cause, example: '' })).toMatchObject({ isSilence: false, text });
+    expect(diagnoseError({ cause, example: '' })).toMatchObject({ isNoResponse: false, text });
   });
 
   it('on the generator side', () => {
-    const texts = [generatorText({ cause: 'worker-died', count: 12 }), generatorText({ cause: 'cannot-render', count: 1 })];
+    const texts = [generatorErrorText({ cause: 'worker-died', count: 12 }), generatorErrorText({ cause: 'cannot-render', count: 1 })];
     expect(texts).toEqual(['a worker process died with 12 endpoints', 'a variable in `${...}` had no value, once']);
   });
 });
@@ -218,5 +222,5 @@ it.each([
   ['register-timeout', 'GRQ at [::1]:1720: no answer of the gatekeeper', 'UDP'],
   ['connect-refused', '[::1]:1720: ECONNREFUSED; called 8000', 'port'],
 ])('%s in H.323 has an address and a hint', (cause, example, remedy) => {
-  expect(troubleOf({ cause, example })).toMatchObject({ place: '[::1]:1720', deadRemedy: expect.stringContaining(remedy) });
+  expect(diagnoseError({ cause, example })).toMatchObject({ address: '[::1]:1720', unresponsiveHint: expect.stringContaining(remedy) });
 });

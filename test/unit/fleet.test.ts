@@ -3,14 +3,14 @@
 // can be terminated.
 
 import { describe, expect, it } from 'vitest';
-import type { LaunchOrder } from '../../bootstrap/cloud.ts';
+import type { CloudLaunchRequest } from '../../bootstrap/cloud.ts';
 import { launchFleet } from '../../bootstrap/fleet.ts';
-import { awaitEnds, END_MS_MAX, endFleet, LISTED_MS_MAX } from '../../bootstrap/fleet-ending.ts';
+import { awaitSelfTermination, LIST_DELAY_MS_MAX, TEARDOWN_MS_MAX, terminateFleet } from '../../bootstrap/fleet-ending.ts';
 import type { FleetComponents, FleetPart, FleetRecord } from '../../bootstrap/fleet-record.ts';
 import { parseLaunchRequest, parseLaunchRequests } from '../../bootstrap/launch-request.ts';
 import { CallKiller, Killed, type MemoryCloud, type MemoryCloudInit, memoryCloud } from '../support/clouds/memory.ts';
 
-const order = (orderId: string, count: number): LaunchOrder => ({
+const order = (orderId: string, count: number): CloudLaunchRequest => ({
   runId: 'r1',
   orderId,
   expiresWallMs: 1_000_000,
@@ -26,25 +26,25 @@ const order = (orderId: string, count: number): LaunchOrder => ({
   wallMsMax: 60_000,
 });
 const parts: readonly FleetPart[] = [
-  { cloud: 'one', order: order('one-0', 3) },
-  { cloud: 'two', order: order('two-0', 2) },
+  { cloud: 'one', request: order('one-0', 3) },
+  { cloud: 'two', request: order('two-0', 2) },
 ];
 const forever = new AbortController().signal;
 
-interface Bench extends FleetComponents {
+interface FleetHarness extends FleetComponents {
   readonly said: string[];
   readonly one: MemoryCloud;
   readonly two: MemoryCloud;
   readonly records: Map<string, FleetRecord>;
 }
 
-function bench(init: Partial<MemoryCloudInit> = {}, second: Partial<MemoryCloudInit> = init): Bench {
+function createHarness(init: Partial<MemoryCloudInit> = {}, second: Partial<MemoryCloudInit> = init): FleetHarness {
   const one = memoryCloud({ capacity: 100, ...init });
   const two = memoryCloud({ capacity: 100, ...second });
   const records = new Map<string, FleetRecord>();
   const journal = {
     write: (record: FleetRecord) => void records.set(record.runId, record),
-    forget: (runId: string) => void records.delete(runId),
+    remove: (runId: string) => void records.delete(runId),
   };
   const clouds = new Map([
     ['one', one],
@@ -55,14 +55,14 @@ function bench(init: Partial<MemoryCloudInit> = {}, second: Partial<MemoryCloudI
   const sleep = async (ms: number): Promise<void> => {
     nowMs += ms;
   };
-  return { one, two, records, clouds, journal, sleep, wallNowMs: () => nowMs, said, say: (sentence) => void said.push(sentence) };
+  return { one, two, records, clouds, journal, sleep, wallNowMs: () => nowMs, said, onProgress: (sentence) => void said.push(sentence) };
 }
 
 describe('a fleet', () => {
   it('is launched on all providers and journaled', async () => {
-    const { one, two, records, ...components } = bench();
+    const { one, two, records, ...components } = createHarness();
     const launched = await launchFleet(components, parts, 5, forever);
-    expect(launched).toMatchObject({ ok: true, value: { refusals: [] } });
+    expect(launched).toMatchObject({ ok: true, value: { errors: [] } });
     expect([one.machines.size, two.machines.size]).toEqual([3, 2]);
     expect(records.get('r1')?.places).toEqual([
       { cloud: 'one', region: 'here' },
@@ -71,14 +71,14 @@ describe('a fleet', () => {
   });
 
   it('launches nothing if one part is invalid', async () => {
-    const { one, two, records, ...components } = bench({}, { invalid: true });
+    const { one, two, records, ...components } = createHarness({}, { invalid: true });
     const launched = await launchFleet(components, parts, 5, forever);
     expect(launched).toMatchObject({ ok: false, problems: [{ code: 'QUILT_CLOUD_REGION' }] });
     expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
   });
 
   it('rejects a run ID that already has instances', async () => {
-    const { one, two: _two, records: _records, ...components } = bench();
+    const { one, two: _two, records: _records, ...components } = createHarness();
     await launchFleet(components, parts, 5, forever);
     const again = await launchFleet(components, parts, 5, forever);
     expect(again).toMatchObject({ ok: false, problems: [{ code: 'QUILT_RUN_LAUNCHED' }, { code: 'QUILT_RUN_LAUNCHED' }] });
@@ -86,21 +86,21 @@ describe('a fleet', () => {
   });
 
   it('is rolled back if it is too small, including instances that are listed late', async () => {
-    const { one, two, records, ...components } = bench({ lagLooks: 2 }, { capacity: 1, lagLooks: 2 });
+    const { one, two, records, ...components } = createHarness({ lagLooks: 2 }, { capacity: 1, lagLooks: 2 });
     const launched = await launchFleet(components, parts, 5, forever);
     expect(launched).toMatchObject({ ok: false, problems: [{ code: 'QUILT_LAUNCH_SHORT' }, { code: 'QUILT_CLOUD_CAPACITY' }] });
     expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
   });
 
   it('continues with fewer instances if allowed, and reports why', async () => {
-    const { two, ...components } = bench({}, { capacity: 1 });
+    const { two, ...components } = createHarness({}, { capacity: 1 });
     const launched = await launchFleet(components, parts, 4, forever);
-    expect(launched).toMatchObject({ ok: true, value: { refusals: [{ cause: 'capacity' }] } });
+    expect(launched).toMatchObject({ ok: true, value: { errors: [{ cause: 'capacity' }] } });
     expect(two.machines.size).toBe(1);
   });
 
   it('is launched in two stages with one record, which lists no instances during the second stage', async () => {
-    const { one, two, records, ...components } = bench();
+    const { one, two, records, ...components } = createHarness();
     await launchFleet(components, parts.slice(0, 1), 3, forever);
     const earlier = records.get('r1') as FleetRecord;
     const written: FleetRecord[] = [];
@@ -111,16 +111,16 @@ describe('a fleet', () => {
       [2, undefined],
       [2, 6],
     ]);
-    expect(await endFleet(components, written[0] as FleetRecord)).toEqual([]);
+    expect(await terminateFleet(components, written[0] as FleetRecord)).toEqual([]);
     expect([one.machines.size, two.machines.size]).toEqual([0, 0]);
   });
 
   it.each([
     ['is invalid', { invalid: true }, {}, 'no such region'],
     ['is too small', { capacity: 0 }, {}, 'got 0 instances but needs 1'],
-    ['cannot generate the load', {}, { misfit: () => 'they do not suffice' }, 'got 2 instances but they do not suffice'],
+    ['cannot generate the load', {}, { unsuitableReason: () => 'they do not suffice' }, 'got 2 instances but they do not suffice'],
   ])('also terminates the first stage if the second %s', async (_name, init, options, words) => {
-    const { one, two, records, ...components } = bench({}, init);
+    const { one, two, records, ...components } = createHarness({}, init);
     await launchFleet(components, parts.slice(0, 1), 3, forever);
     const launched = await launchFleet(components, parts.slice(1), 1, forever, { ...options, earlier: records.get('r1') });
     expect(launched.ok || launched.problems[0]?.message).toContain(words);
@@ -128,69 +128,69 @@ describe('a fleet', () => {
   });
 
   it('is not launched if the journal cannot be written', async () => {
-    const { one, two, records: _records, ...components } = bench();
+    const { one, two, records: _records, ...components } = createHarness();
     const journal = {
       write: () => {
         throw new Error('disk full');
       },
-      forget: () => {},
+      remove: () => {},
     };
     await expect(launchFleet({ ...components, journal }, parts, 5, forever)).rejects.toThrow('disk full');
     expect([one.machines.size, two.machines.size]).toEqual([0, 0]);
   });
 
   it('waits for instances to terminate themselves, and reports if they do not', async () => {
-    const { one, two, records, ...components } = bench();
+    const { one, two, records, ...components } = createHarness();
     await launchFleet(components, parts, 5, forever);
     const record = records.get('r1') as FleetRecord;
-    expect(await awaitEnds(components, record, 3)).toBe(false);
+    expect(await awaitSelfTermination(components, record, 3)).toBe(false);
     let looks = 0;
     const sleep = async (): Promise<void> => {
       looks += 1;
       one.machines.clear();
       if (looks === 2) two.machines.clear();
     };
-    expect(await awaitEnds({ ...components, sleep }, record, 9)).toBe(true);
+    expect(await awaitSelfTermination({ ...components, sleep }, record, 9)).toBe(true);
     expect(looks).toBe(2);
   });
 
   it('is terminated by the launched IDs even if listing lags by more than three polls', async () => {
-    const { one, two, records, ...components } = bench({ lagLooks: 9 }, { capacity: 1, lagLooks: 9 });
+    const { one, two, records, ...components } = createHarness({ lagLooks: 9 }, { capacity: 1, lagLooks: 9 });
     expect(await launchFleet(components, parts, 5, forever)).toMatchObject({ ok: false, problems: [{ code: 'QUILT_LAUNCH_SHORT' }, {}] });
     expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
   });
 
   it('is polled for the maximum listing delay if the launch response was lost', async () => {
-    const { one, two, records, ...components } = bench({ lagLooks: 12 });
+    const { one, two, records, ...components } = createHarness({ lagLooks: 12 });
     const lost = {
       ...one,
-      launch: async (order: LaunchOrder) => {
+      launch: async (order: CloudLaunchRequest) => {
         await one.launch(order, forever);
-        return { instances: [], refusals: [{ code: 'QUILT_CLOUD_GONE' as const, message: 'no answer', cause: 'unreachable' as const }] };
+        return { instances: [], errors: [{ code: 'QUILT_CLOUD_GONE' as const, message: 'no answer', cause: 'unreachable' as const }] };
       },
     };
     const launched = await launchFleet({ ...components, clouds: new Map([...components.clouds, ['one', lost]]) }, parts, 5, forever);
     expect(launched).toMatchObject({ ok: false });
     expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
-    expect(components.wallNowMs()).toBeGreaterThanOrEqual(LISTED_MS_MAX);
+    expect(components.wallNowMs()).toBeGreaterThanOrEqual(LIST_DELAY_MS_MAX);
     expect(components.said.join('\n')).toMatch(/^one here: still terminating run r1: .* for \d more minutes$/m);
   });
 
   it.each([
     ['credentials', 30_000, 0],
-    ['vendor', END_MS_MAX + 10_000, 15],
+    ['vendor', TEARDOWN_MS_MAX + 10_000, 15],
   ] as const)('that cannot be terminated (cause %s) is abandoned in time, with progress messages', async (cause, msMax, wordsMin) => {
-    const { one, records, ...components } = bench();
+    const { one, records, ...components } = createHarness();
     await launchFleet(components, parts, 5, forever);
     const stuck: MemoryCloud = {
       ...one,
       async terminate(_filter, _ids, untilWallMs = Number.POSITIVE_INFINITY) {
         // Simulates a provider whose instances take an hour to terminate.
         if (cause === 'vendor') await components.sleep(Math.min(3_600_000, untilWallMs - components.wallNowMs()));
-        return { ended: [], refusals: [{ code: 'QUILT_CLOUD_STUCK', message: 'it stays', cause }] };
+        return { terminated: [], errors: [{ code: 'QUILT_CLOUD_STUCK', message: 'it stays', cause }] };
       },
     };
-    const left = await endFleet(
+    const left = await terminateFleet(
       { ...components, clouds: new Map([...components.clouds, ['one', stuck]]) },
       records.get('r1') as FleetRecord,
     );
@@ -201,7 +201,7 @@ describe('a fleet', () => {
   });
 
   it('is recorded with its accounts and instances', async () => {
-    const { records, ...components } = bench({ account: '111' }, {});
+    const { records, ...components } = createHarness({ account: '111' }, {});
     await launchFleet(components, parts, 5, forever);
     expect(records.get('r1')).toMatchObject({
       places: [
@@ -213,22 +213,22 @@ describe('a fleet', () => {
   });
 
   it('keeps its record while a provider does not respond', async () => {
-    const { one, records, ...components } = bench();
+    const { one, records, ...components } = createHarness();
     await launchFleet(components, parts, 5, forever);
     const deaf: MemoryCloud = { ...one, list: async () => ({ ok: false, problems: [{ code: 'QUILT_CLOUD_DOWN', message: 'no answer' }] }) };
     const clouds = new Map([...components.clouds, ['one', deaf]]);
-    const left = await endFleet({ ...components, clouds }, records.get('r1') as FleetRecord);
+    const left = await terminateFleet({ ...components, clouds }, records.get('r1') as FleetRecord);
     expect(left.map(({ code }) => code)).toEqual(['QUILT_FLEET_LEFT', 'QUILT_CLOUD_DOWN']);
     expect(records.has('r1')).toBe(true);
   });
 });
 
 /** Runs a launcher that is killed at call `at`, then reaps its fleet. Returns the number of calls made and what is left. */
-async function liveAndReap(at: number, when: 'before' | 'after'): Promise<{ calls: number; left: number; isForgotten: boolean }> {
+async function launchAndReap(at: number, when: 'before' | 'after'): Promise<{ calls: number; left: number; isForgotten: boolean }> {
   const killer = new CallKiller(at, when);
-  const { one, two, records, ...components } = bench({ killer, lagLooks: 5 });
+  const { one, two, records, ...components } = createHarness({ killer, lagLooks: 5 });
   const life = launchFleet(components, parts, 5, forever).then((launched) =>
-    launched.ok ? endFleet(components, launched.value.record) : [],
+    launched.ok ? terminateFleet(components, launched.value.record) : [],
   );
   await life.catch((error: unknown) => {
     if (!(error instanceof Killed)) throw error;
@@ -236,24 +236,24 @@ async function liveAndReap(at: number, when: 'before' | 'after'): Promise<{ call
   // A new process starts with only the journal.
   for (const cloud of [one, two]) cloud.revive();
   const record = records.get('r1');
-  if (record !== undefined) await endFleet(components, record);
+  if (record !== undefined) await terminateFleet(components, record);
   return { calls: killer.calls, left: one.machines.size + two.machines.size, isForgotten: records.size === 0 };
 }
 
 describe('a launcher that dies', () => {
   it('at any call leaves nothing that cannot be found from its record', async () => {
-    const { calls, left } = await liveAndReap(Number.POSITIVE_INFINITY, 'before');
+    const { calls, left } = await launchAndReap(Number.POSITIVE_INFINITY, 'before');
     expect(left).toBe(0);
     expect(calls).toBeGreaterThan(12);
     for (let at = 1; at <= calls; at++) {
       for (const when of ['before', 'after'] as const) {
-        expect({ at, when, ...(await liveAndReap(at, when)) }).toMatchObject({ left: 0, isForgotten: true });
+        expect({ at, when, ...(await launchAndReap(at, when)) }).toMatchObject({ left: 0, isForgotten: true });
       }
     }
   });
 
   it('from a signal during the launch terminates what it had launched', async () => {
-    const { one, two, records, ...components } = bench();
+    const { one, two, records, ...components } = createHarness();
     const controller = new AbortController();
     const write = components.journal.write;
     const journal = {

@@ -6,25 +6,25 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { cloudType } from '../../bootstrap/clouds/gce/index.ts';
 import { type FakeGoogle, startFakeGoogle } from '../support/clouds/gce.ts';
-import { filter, gceOrder, listGce as list, never, openGce, region } from '../support/clouds/gce-lab.ts';
+import { filter, gceLaunchRequest, listGce as list, never, openGce, region } from '../support/clouds/gce-lab.ts';
 import { type LoginName, PROJECT } from '../support/clouds/google-logins.ts';
 
 let google: FakeGoogle;
 const open = () => openGce(google);
-const launch = async (changes = {}) => (await open()).launch(gceOrder(changes), never);
+const launch = async (changes = {}) => (await open()).launch(gceLaunchRequest(changes), never);
 
 beforeEach(async () => {
   google = await startFakeGoogle();
 });
 afterEach(async () => {
   await google.close();
-  expect(google.complaints).toEqual([]);
+  expect(google.violations).toEqual([]);
 });
 
 describe('credentials', () => {
   it('are a signed assertion, exchanged once for many calls', async () => {
     await launch({ count: 5 });
-    expect(google.tokensGiven).toBe(1);
+    expect(google.tokensIssued).toBe(1);
   });
 
   it.each<LoginName>([
@@ -39,12 +39,12 @@ describe('credentials', () => {
     if (name === 'workload') google.environment.GOOGLE_CLOUD_PROJECT = PROJECT;
     const cloud = await open();
     await list(cloud);
-    const { tokensGiven } = google;
-    expect(tokensGiven).toBe(name.includes('as a') ? 2 : 1);
+    const { tokensIssued } = google;
+    expect(tokensIssued).toBe(name.includes('as a') ? 2 : 1);
     await list(cloud);
-    expect(google.tokensGiven).toBe(tokensGiven);
-    google.endTokens();
-    expect((await cloud.launch(gceOrder(), never)).instances.length).toBe(3);
+    expect(google.tokensIssued).toBe(tokensIssued);
+    google.revokeTokens();
+    expect((await cloud.launch(gceLaunchRequest(), never)).instances.length).toBe(3);
   });
 
   it('are found in the application default credentials of gcloud, which name the project', async () => {
@@ -70,15 +70,15 @@ describe('credentials', () => {
     await list(cloud);
     google.project.advance(50_000);
     await list(cloud);
-    expect(google.tokensGiven).toBe(2);
+    expect(google.tokensIssued).toBe(2);
   });
 
   it('are renewed once when Google revokes them', async () => {
     const cloud = await open();
     await list(cloud);
-    google.endTokens();
+    google.revokeTokens();
     await list(cloud);
-    expect(google.tokensGiven).toBe(2);
+    expect(google.tokensIssued).toBe(2);
     google.failNext(2, 401, 'authError');
     expect(await cloud.list(filter)).toMatchObject({ ok: false, problems: [{ code: 'QUILT_GCE_CREDENTIALS' }] });
   });
@@ -91,7 +91,7 @@ describe('credentials', () => {
       const cloud = await open();
       google.environment.GCE_METADATA_HOST = undefined;
       google.failTokens(2);
-      expect((await cloud.launch(gceOrder(), never)).instances.length).toBe(3);
+      expect((await cloud.launch(gceLaunchRequest(), never)).instances.length).toBe(3);
     },
   );
 
@@ -105,9 +105,9 @@ describe('credentials', () => {
 
   it('that are rejected cause an error with a clock hint', async () => {
     google.refuseTokens('invalid_grant');
-    const { instances, refusals } = await launch();
+    const { instances, errors } = await launch();
     expect(instances).toEqual([]);
-    expect(refusals).toMatchObject([{ code: 'QUILT_GCE_CREDENTIALS', cause: 'credentials', hint: expect.stringContaining('clock') }]);
+    expect(errors).toMatchObject([{ code: 'QUILT_GCE_CREDENTIALS', cause: 'credentials', hint: expect.stringContaining('clock') }]);
     expect((await (await open()).check(region))[0]).toMatchObject({ isOk: false, remedy: expect.stringContaining('clock') });
   });
 

@@ -2,9 +2,9 @@
 // are checked before anything is created.
 
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Cloud, LaunchOrder } from '../../bootstrap/cloud.ts';
+import type { Cloud, CloudLaunchRequest } from '../../bootstrap/cloud.ts';
 import { type FakeGoogle, startFakeGoogle } from '../support/clouds/gce.ts';
-import { filter, gceOrder, never, openGce, region } from '../support/clouds/gce-lab.ts';
+import { filter, gceLaunchRequest, never, openGce, region } from '../support/clouds/gce-lab.ts';
 
 let google: FakeGoogle;
 const callsOf = (name: string): number => google.calls.filter((call) => call === name).length;
@@ -15,7 +15,7 @@ beforeEach(async () => {
 afterEach(async () => {
   vi.unstubAllGlobals();
   await google.close();
-  expect(google.complaints).toEqual([]);
+  expect(google.violations).toEqual([]);
 });
 
 /** Opens the provider without sockets, on a clock that jumps to the next timer whenever all work is waiting. */
@@ -56,12 +56,12 @@ describe('700 instances', () => {
     project.quotas.CPUS = 1400;
     project.advance(row.secondOfMinute * 1000);
     const { cloud, run } = await openInVirtualTime();
-    const { instances, refusals } = await run(cloud.launch(gceOrder({ count: 700, wallMsMax: 3_600_000 }), never));
-    expect(refusals).toEqual([]);
+    const { instances, errors } = await run(cloud.launch(gceLaunchRequest({ count: 700, wallMsMax: 3_600_000 }), never));
+    expect(errors).toEqual([]);
     expect(instances.filter(({ state }) => state === 'running')).toHaveLength(700);
     expect(project.machines.size).toBe(700);
     const ended = await run(cloud.terminate(filter, [...project.machines.keys()]));
-    expect([ended.refusals, ended.ended.length, project.machines.size]).toEqual([[], 700, 0]);
+    expect([ended.errors, ended.terminated.length, project.machines.size]).toEqual([[], 700, 0]);
     expect(callsOf('ZoneOperations.Get') + callsOf('Instances.Get') + callsOf('Instances.AggregatedList')).toBeLessThan(200);
   });
 });
@@ -78,7 +78,7 @@ describe('a poll that fails', () => {
       return google.components.sleep(ms, signal);
     };
     const cloud = await openGce({ ...google, components: { ...google.components, sleep } });
-    return cloud.launch(gceOrder({ wallMsMax: 3_600_000 }), never);
+    return cloud.launch(gceLaunchRequest({ wallMsMax: 3_600_000 }), never);
   }
 
   it.each([
@@ -86,19 +86,19 @@ describe('a poll that fails', () => {
     [503, 'backendError'],
   ])('with %i %s is retried until the instances are running', async (status, reason) => {
     const running = { state: 'running' };
-    expect(await launchWithOutage(20, status, reason)).toMatchObject({ instances: [running, running, running], refusals: [] });
+    expect(await launchWithOutage(20, status, reason)).toMatchObject({ instances: [running, running, running], errors: [] });
   });
 
   it('permanently still returns the instances, so that they can join and be deleted', async () => {
-    const { instances, refusals } = await launchWithOutage(1000, 503, 'backendError');
+    const { instances, errors } = await launchWithOutage(1000, 503, 'backendError');
     expect(instances.map(({ id }) => id).sort()).toEqual([...google.project.machines.keys()].sort());
-    expect([instances.length, refusals]).toEqual([3, []]);
+    expect([instances.length, errors]).toEqual([3, []]);
   });
 });
 
 describe('the quotas of a region', () => {
-  const messagesOf = async (changes: Partial<LaunchOrder>, earlier: readonly LaunchOrder[] = []): Promise<string[]> => {
-    const refusals = await (await openGce(google)).validate(gceOrder(changes), earlier);
+  const messagesOf = async (changes: Partial<CloudLaunchRequest>, earlier: readonly CloudLaunchRequest[] = []): Promise<string[]> => {
+    const refusals = await (await openGce(google)).validate(gceLaunchRequest(changes), earlier);
     expect(google.project.operations.size).toBe(0);
     return refusals.map(({ message }) => message);
   };
@@ -119,12 +119,12 @@ describe('the quotas of a region', () => {
 
   it('are shared by all requests of one launch in that region', async () => {
     google.project.quotas.SSD_TOTAL_GB = 250;
-    const committee = gceOrder({ orderId: 'gce-1', count: 2, dataGB: 96 });
+    const committee = gceLaunchRequest({ orderId: 'gce-1', count: 2, dataGB: 96 });
     expect(await messagesOf({ count: 3 }, [committee])).toEqual([expect.stringContaining('room for 2 in addition to the other instances')]);
     expect(await messagesOf({ count: 3 }, [{ ...committee, region: 'europe-west1' }])).toEqual([]);
   });
 
-  it.each<[string, Record<string, number>, Partial<LaunchOrder>, string | null]>([
+  it.each<[string, Record<string, number>, Partial<CloudLaunchRequest>, string | null]>([
     ['vCPUs', { CPUS: 5 }, {}, 'CPUS'],
     ['vCPUs of a family', { N2_CPUS: 4 }, { machineTypes: ['n2-standard-2'] }, 'N2_CPUS'],
     ['vCPUs that two families provide together', { CPUS: 2, N2_CPUS: 4 }, { machineTypes: ['e2-standard-2', 'n2-standard-2'] }, null],

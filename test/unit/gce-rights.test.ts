@@ -3,15 +3,15 @@
 
 import { expect, it } from 'vitest';
 import { cloudType } from '../../bootstrap/clouds/gce/index.ts';
-import { methodRights } from '../../bootstrap/clouds/gce/permissions.ts';
+import { methodPermissions } from '../../bootstrap/clouds/gce/permissions.ts';
 import { startFakeGoogle } from '../support/clouds/gce.ts';
-import { filter, gceOrder, listGce, never, openGce, region } from '../support/clouds/gce-lab.ts';
+import { filter, gceLaunchRequest, listGce, never, openGce, region } from '../support/clouds/gce-lab.ts';
 
 it('lists exactly the methods that are called', async () => {
   const google = await startFakeGoogle();
   try {
     const cloud = await openGce(google);
-    const order = gceOrder({ address: 'reserved', count: 1 });
+    const order = gceLaunchRequest({ address: 'reserved', count: 1 });
     expect(await cloud.validate(order)).toEqual([]);
     expect(await cloud.validate({ ...order, image: 'projects/lab-123456/global/images/own' })).toEqual([]);
     // An instance that is not listed yet is tracked through its operation, and then read individually.
@@ -24,18 +24,18 @@ it('lists exactly the methods that are called', async () => {
         filter,
         (await listGce(cloud)).map(({ id }) => id),
       );
-    await cloud.surroundings?.(region);
+    await cloud.listNetworkResources?.(region);
     await cloud.check(region);
     google.environment.QUILT_GCE_SUBNETWORK = 'default';
     expect(await (await openGce(google)).validate(order)).toEqual([]);
-    expect([...new Set(google.calls)].sort()).toEqual(methodRights.map(({ method }) => method).sort());
+    expect([...new Set(google.calls)].sort()).toEqual(methodPermissions.map(({ method }) => method).sort());
   } finally {
     await google.close();
   }
 });
 
 it('generates a role of individual permissions without duplicates', () => {
-  const lines = (cloudType.leastRights?.() ?? '').split('\n');
+  const lines = (cloudType.minimumPermissions?.() ?? '').split('\n');
   const permissions = lines.filter((line) => line.startsWith('- '));
   expect(permissions.length).toBeGreaterThan(15);
   expect(new Set(permissions).size).toBe(permissions.length);

@@ -4,12 +4,12 @@
 import { describe, expect, it } from 'vitest';
 import { startFakeGoogle } from '../support/clouds/gce.ts';
 import { filter, openGce } from '../support/clouds/gce-lab.ts';
-import { messageComplaints, queryComplaints, routeOf } from '../support/clouds/gce-schema.ts';
+import { messageViolations, queryViolations, routeOf } from '../support/clouds/gce-schema.ts';
 
 describe("Google's API schema", () => {
   const good = { name: 'x', disks: [{ boot: true }], scheduling: { provisioningModel: 'SPOT', maxRunDuration: { seconds: '60' } } };
   it('accepts a valid instance', () => {
-    expect(messageComplaints('Instance', good)).toEqual([]);
+    expect(messageViolations('Instance', good)).toEqual([]);
   });
 
   it.each([
@@ -22,7 +22,7 @@ describe("Google's API schema", () => {
     ['a field named like an Object.prototype member', { ...good, toString: 'x' }],
     ['a value that is not an object', null],
   ])('detects %s', (_title, value) => {
-    expect(messageComplaints('Instance', value)).not.toEqual([]);
+    expect(messageViolations('Instance', value)).not.toEqual([]);
   });
 
   it('resolves routes and validates their parameters', () => {
@@ -30,8 +30,8 @@ describe("Google's API schema", () => {
     const method = routeOf('POST', path)?.method;
     expect(method?.name).toBe('Instances.Insert');
     if (method !== undefined) {
-      expect(queryComplaints(method, new URLSearchParams({ requestId: 'x' }))).toEqual([]);
-      expect(queryComplaints(method, new URLSearchParams({ requestID: 'x' }))).toEqual(["Instances.Insert has no parameter 'requestID'"]);
+      expect(queryViolations(method, new URLSearchParams({ requestId: 'x' }))).toEqual([]);
+      expect(queryViolations(method, new URLSearchParams({ requestID: 'x' }))).toEqual(["Instances.Insert has no parameter 'requestID'"]);
     }
     expect(routeOf('PUT', path)).toBeNull();
     expect(routeOf('GET', '/compute/v1/projects/p/global/images/family/f')?.method.name).toBe('Images.GetFromFamily');
@@ -46,7 +46,7 @@ describe("Google's API schema", () => {
       const headers = { authorization: `Bearer ${token.access_token}` };
       const answer = await fetch(url, { method: 'POST', headers, body: JSON.stringify({ name: 'x', netwrok: 1 }) });
       expect(answer.status).toBe(400);
-      expect(google.complaints).toEqual(["Instance has no field 'netwrok'"]);
+      expect(google.violations).toEqual(["Instance has no field 'netwrok'"]);
     } finally {
       await google.close();
     }
@@ -58,7 +58,7 @@ describe("Google's API schema", () => {
       const cloud = await openGce(google);
       google.project.firewalls.set('quilt-run1-us-central1', { name: 'quilt-run1-us-central1', ports: 1 });
       await cloud.terminate(filter, []);
-      expect(google.complaints).toEqual(["answer: Firewall has no field 'ports'"]);
+      expect(google.violations).toEqual(["answer: Firewall has no field 'ports'"]);
     } finally {
       await google.close();
     }

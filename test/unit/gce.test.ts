@@ -3,22 +3,23 @@
 // matched Google's schema. The mock controls the clock.
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type Cloud, type LaunchOrder, MARKS } from '../../bootstrap/cloud.ts';
-import { imageOf, insertBody, instanceFrom, machineName, requestIdOf, ruleName } from '../../bootstrap/clouds/gce/machine.ts';
+import { type Cloud, type CloudLaunchRequest, TAG_KEYS } from '../../bootstrap/cloud.ts';
+import { firewallRuleName, gceInstanceName, imageOf, insertBody, instanceFrom, requestIdOf } from '../../bootstrap/clouds/gce/machine.ts';
 import { type FakeGoogle, startFakeGoogle } from '../support/clouds/gce.ts';
-import { filter, gceOrder, listGce, never, openGce, region } from '../support/clouds/gce-lab.ts';
+import { filter, gceLaunchRequest, listGce, never, openGce, region } from '../support/clouds/gce-lab.ts';
 import { HOST_PROJECT, type Json } from '../support/clouds/gce-project.ts';
 
 const callsOf = (name: string): number => google.calls.filter((call) => call === name).length;
 const bodies = () => [...google.project.machines.values()].map(({ body }) => body);
 
 const SETTINGS = { network: 'default', subnetwork: null, serviceAccount: null };
-const NEEDS = { address: null, imageGb: 0, isTurned: false };
+const NEEDS = { address: null, imageGb: 0, isMaintenanceFlipped: false };
 
 let google: FakeGoogle;
 const open = (): Promise<Cloud> => openGce(google);
-const launch = async (changes: Partial<LaunchOrder> = {}, cloud?: Cloud) => (cloud ?? (await open())).launch(gceOrder(changes), never);
-const order = gceOrder;
+const launch = async (changes: Partial<CloudLaunchRequest> = {}, cloud?: Cloud) =>
+  (cloud ?? (await open())).launch(gceLaunchRequest(changes), never);
+const order = gceLaunchRequest;
 const list = listGce;
 const endAll = async (cloud: Cloud) =>
   cloud.terminate(
@@ -31,7 +32,7 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   await google.close();
-  expect(google.complaints).toEqual([]);
+  expect(google.violations).toEqual([]);
 });
 
 describe('an instance', () => {
@@ -45,7 +46,7 @@ describe('an instance', () => {
     ['c4a-standard-4', 'hyperdisk-balanced', 'arm64'],
   ])('of type %s gets a compatible disk and image', (machineType, disk, architecture) => {
     const place = { zone: 'europe-west1-b', machineType, market: 'spot' as const };
-    const body = insertBody({ ...gceOrder(), image: null }, 0, place, SETTINGS, NEEDS);
+    const body = insertBody({ ...gceLaunchRequest(), image: null }, 0, place, SETTINGS, NEEDS);
     expect(JSON.stringify(body.disks)).toContain(`zones/europe-west1-b/diskTypes/${disk}"`);
     expect(imageOf(null, machineType)).toMatch(new RegExp(`-${architecture}$`));
   });
@@ -55,7 +56,7 @@ describe('an instance', () => {
     const [body] = bodies();
     expect(body).toMatchObject({
       name: 'quilt-run1-gce-0-0',
-      labels: { [MARKS.run]: 'run1', [MARKS.order]: 'gce-0', [MARKS.expires]: '1900000000000' },
+      labels: { [TAG_KEYS.run]: 'run1', [TAG_KEYS.order]: 'gce-0', [TAG_KEYS.expires]: '1900000000000' },
       metadata: { items: [{ key: 'user-data', value: '#cloud-config\n' }] },
       scheduling: { maxRunDuration: { seconds: '600' }, instanceTerminationAction: 'DELETE', automaticRestart: false },
     });
@@ -77,15 +78,19 @@ describe('an instance', () => {
     ['c3-highcpu-192-metal', 'TERMINATE'],
   ])('of type %s gets a supported host maintenance policy', (machineType, policy) => {
     const place = { zone: 'europe-west1-b', machineType, market: 'on-demand' as const };
-    expect(insertBody(gceOrder(), 0, place, SETTINGS, NEEDS)).toMatchObject({ scheduling: { onHostMaintenance: policy } });
+    expect(insertBody(gceLaunchRequest(), 0, place, SETTINGS, NEEDS)).toMatchObject({ scheduling: { onHostMaintenance: policy } });
   });
 
   it.each([
     ['z3-highmem-14-standardlssd', 'MIGRATE', 2],
     ['z3-highmem-88-standardlssd', 'TERMINATE', 4],
   ])('of type %s is requested again with the maintenance policy that Google requires', async (machineType, policy, calls) => {
-    const { instances, refusals } = await launch({ machineTypes: [machineType], zones: ['us-central1-a'], count: 2 });
-    expect({ refusals, count: instances.length, asked: callsOf('Instances.Insert') }).toEqual({ refusals: [], count: 2, asked: calls });
+    const { instances, errors } = await launch({ machineTypes: [machineType], zones: ['us-central1-a'], count: 2 });
+    expect({ refusals: errors, count: instances.length, asked: callsOf('Instances.Insert') }).toEqual({
+      refusals: [],
+      count: 2,
+      asked: calls,
+    });
     for (const { scheduling } of bodies()) expect(scheduling).toMatchObject({ onHostMaintenance: policy });
   });
 
@@ -93,7 +98,7 @@ describe('an instance', () => {
     const of = { machineTypes: ['z3-highmem-14-standardlssd'], count: 1 };
     expect(await launch({ ...of, markets: ['spot'] })).toMatchObject({
       instances: [],
-      refusals: [{ hint: expect.stringContaining('@spot+') }, {}, {}],
+      errors: [{ hint: expect.stringContaining('@spot+') }, {}, {}],
     });
     expect(await launch({ ...of, runId: 'run2', markets: ['spot', 'on-demand'] })).toMatchObject({ instances: [{ market: 'on-demand' }] });
   });
@@ -112,21 +117,21 @@ describe('an instance', () => {
     google.environment.QUILT_GCE_SUBNETWORK = subnetwork;
     google.environment.QUILT_GCE_NETWORK = '';
     const cloud = await open();
-    expect(await cloud.validate(gceOrder())).toEqual([]);
-    expect((await launch({ count: 1 }, cloud)).refusals).toEqual([]);
+    expect(await cloud.validate(gceLaunchRequest())).toEqual([]);
+    expect((await launch({ count: 1 }, cloud)).errors).toEqual([]);
     expect(bodies()[0]?.networkInterfaces).toMatchObject([{ subnetwork: expect.stringMatching(new RegExp(`${subnetwork}$`)) }]);
     expect([...google.project.firewalls.values()][0]?.network).toMatch(new RegExp(`${network}$`));
-    expect((await endAll(cloud)).refusals).toEqual([]);
+    expect((await endAll(cloud)).errors).toEqual([]);
     expect(google.project.firewalls.size).toBe(0);
   });
 
   it("may use another project's network, where its firewall rule is created and deleted", async () => {
     google.environment.QUILT_GCE_NETWORK = `projects/${HOST_PROJECT}/global/networks/shared`;
     const cloud = await open();
-    expect(await cloud.validate(gceOrder())).toEqual([]);
+    expect(await cloud.validate(gceLaunchRequest())).toEqual([]);
     expect((await launch({ count: 1 }, cloud)).instances.length).toBe(1);
     expect(google.project.firewalls.size).toBe(1);
-    expect((await endAll(cloud)).refusals).toEqual([]);
+    expect((await endAll(cloud)).errors).toEqual([]);
     expect(google.project.firewalls.size).toBe(0);
   });
 
@@ -167,13 +172,13 @@ describe('an instance', () => {
     for (let index = 0; index < 50; index++)
       expect(requestIdOf(String(index))).toMatch(/^[0-9a-f]{8}-[0-9a-f]{4}-8[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/);
     const long = { runId: 'r'.repeat(40), orderId: 'o'.repeat(20) };
-    expect(machineName(long, 999).length).toBeLessThanOrEqual(63);
-    expect(machineName(long, 1)).not.toBe(machineName({ ...long, orderId: 'p'.repeat(20) }, 1));
-    expect(ruleName('r'.repeat(40), 'northamerica-northeast1').length).toBeLessThanOrEqual(63);
+    expect(gceInstanceName(long, 999).length).toBeLessThanOrEqual(63);
+    expect(gceInstanceName(long, 1)).not.toBe(gceInstanceName({ ...long, orderId: 'p'.repeat(20) }, 1));
+    expect(firewallRuleName('r'.repeat(40), 'northamerica-northeast1').length).toBeLessThanOrEqual(63);
   });
 
   it('is not recognized as ours unless it has all tags', () => {
-    expect(instanceFrom({ name: 'x', zone: 'zones/us-central1-a', labels: { [MARKS.run]: 'run1' } })).toBeNull();
+    expect(instanceFrom({ name: 'x', zone: 'zones/us-central1-a', labels: { [TAG_KEYS.run]: 'run1' } })).toBeNull();
     expect(instanceFrom({ name: 'x', zone: 'zones/us-central1-a' })).toBeNull();
   });
 });
@@ -184,8 +189,8 @@ describe('a launch', () => {
     google.project.operationMs = 60_000;
     const { instances } = await launch({ count: 60 }, cloud);
     expect(instances.length).toBe(60);
-    expect(google.callsAtOnceMax).toBeGreaterThan(4);
-    expect(google.callsAtOnceMax).toBeLessThanOrEqual(16);
+    expect(google.concurrentCallsMax).toBeGreaterThan(4);
+    expect(google.concurrentCallsMax).toBeLessThanOrEqual(16);
     // Only the calls are limited: more instances are starting than there are concurrent calls.
     expect(google.project.startingMax).toBeGreaterThan(32);
     expect(new Set(instances.map(({ zone }) => zone)).size).toBe(3);
@@ -196,7 +201,7 @@ describe('a launch', () => {
     google.failNext(3, 403, 'rateLimitExceeded');
     google.failNext(1, 429, 'rateLimitExceeded');
     google.failNext(1, 503, 'backendError');
-    expect(await launch({ count: 1 })).toMatchObject({ instances: [{}], refusals: [] });
+    expect(await launch({ count: 1 })).toMatchObject({ instances: [{}], errors: [] });
     const waits = google.sleptMs.slice(0, 5);
     expect(waits).toEqual([...waits].sort((a, b) => a - b));
     expect(new Set(waits).size).toBe(5);
@@ -207,9 +212,9 @@ describe('a launch', () => {
     ['Addresses.Insert', 2],
     ['Firewalls.Insert', 1],
   ])('creates no duplicates when responses to %s are lost', async (method, count) => {
-    google.loseAnswers(count, method);
-    const { instances, refusals } = await launch({ address: 'reserved' });
-    expect({ refusals, count: instances.length }).toEqual({ refusals: [], count: 3 });
+    google.dropResponses(count, method);
+    const { instances, errors } = await launch({ address: 'reserved' });
+    expect({ refusals: errors, count: instances.length }).toEqual({ refusals: [], count: 3 });
     expect(callsOf(method)).toBeGreaterThan(count);
     expect([google.project.machines.size, google.project.addresses.size, google.project.firewalls.size]).toEqual([3, 3, 1]);
   });
@@ -217,8 +222,8 @@ describe('a launch', () => {
   it('terminates its resources even if the responses are lost', async () => {
     const cloud = await open();
     await launch({ address: 'reserved' }, cloud);
-    for (const method of ['Instances.Delete', 'Addresses.Delete', 'Firewalls.Delete']) google.loseAnswers(2, method);
-    expect((await endAll(cloud)).refusals).toEqual([]);
+    for (const method of ['Instances.Delete', 'Addresses.Delete', 'Firewalls.Delete']) google.dropResponses(2, method);
+    expect((await endAll(cloud)).errors).toEqual([]);
     expect([google.project.machines.size, google.project.addresses.size, google.project.firewalls.size]).toEqual([0, 0, 0]);
   });
 
@@ -233,18 +238,18 @@ describe('a launch', () => {
 
   it('gives up after a limited number of attempts when Google is unavailable', async () => {
     google.failNext(1000, 503, 'backendError');
-    const { instances, refusals } = await launch();
+    const { instances, errors } = await launch();
     expect(instances).toEqual([]);
-    expect(refusals).toMatchObject([{ cause: 'vendor' }]);
+    expect(errors).toMatchObject([{ cause: 'vendor' }]);
     expect(google.calls.length).toBe(6);
   });
 
   it('stops at an error that would also affect the remaining instances', async () => {
     const cloud = await open();
     google.environment.QUILT_GCE_NETWORK = 'global/networks/other';
-    const { instances, refusals } = await launch({ count: 50, meshPort: 0 }, await open());
+    const { instances, errors } = await launch({ count: 50, meshPort: 0 }, await open());
     expect(instances).toEqual([]);
-    expect(refusals).toMatchObject([{ cause: 'invalid' }]);
+    expect(errors).toMatchObject([{ cause: 'invalid' }]);
     // The requests in flight, plus those that replaced them before an error was read.
     expect(callsOf('Instances.Insert')).toBeLessThanOrEqual(32);
     expect(await list(cloud)).toEqual([]);
@@ -252,7 +257,7 @@ describe('a launch', () => {
 
   it('creates no instances when the port cannot be opened', async () => {
     google.environment.QUILT_GCE_NETWORK = 'global/networks/other';
-    expect(await launch()).toMatchObject({ instances: [], refusals: [{ cause: 'invalid', message: expect.stringContaining('firewall') }] });
+    expect(await launch()).toMatchObject({ instances: [], errors: [{ cause: 'invalid', message: expect.stringContaining('firewall') }] });
     expect(callsOf('Instances.Insert')).toBe(0);
   });
 });
@@ -260,12 +265,12 @@ describe('a launch', () => {
 describe('an AI zone', () => {
   it('is used when specified, and its instances are listed and terminated like others', async () => {
     const cloud = await open();
-    expect(await cloud.validate(gceOrder({ zones: ['us-central1-ai1a'] }))).toEqual([]);
+    expect(await cloud.validate(gceLaunchRequest({ zones: ['us-central1-ai1a'] }))).toEqual([]);
     expect((await launch({ zones: ['us-central1-ai1a'] }, cloud)).instances.length).toBe(3);
     expect((await list(cloud)).map(({ region: where, zone }) => `${where} ${zone}`)).toEqual(
       Array.from({ length: 3 }, () => 'us-central1 us-central1-ai1a'),
     );
-    expect((await endAll(cloud)).refusals).toEqual([]);
+    expect((await endAll(cloud)).errors).toEqual([]);
     expect(google.project.machines.size).toBe(0);
   });
 
@@ -280,7 +285,7 @@ describe('an unreachable zone', () => {
     google.project.silentZones.add('europe-west1-b');
     const cloud = await open();
     expect((await launch({}, cloud)).instances.length).toBe(3);
-    expect((await endAll(cloud)).refusals).toEqual([]);
+    expect((await endAll(cloud)).errors).toEqual([]);
     expect(google.project.machines.size).toBe(0);
   });
 
@@ -295,16 +300,16 @@ describe('an unreachable zone', () => {
       seen.map(({ id }) => id),
     );
     expect(ended).toMatchObject({
-      ended: [{}, {}],
-      refusals: [{ cause: 'unreachable', message: expect.stringContaining('us-central1-b') }],
+      terminated: [{}, {}],
+      errors: [{ cause: 'unreachable', message: expect.stringContaining('us-central1-b') }],
     });
     expect([google.project.machines.size, google.project.firewalls.size]).toEqual([1, 1]);
     // No instances are visible, which must not be reported as an empty list.
     for (const runId of ['run1', null]) expect(await cloud.list({ region, runId })).toMatchObject({ ok: false });
-    expect((await launch({}, cloud)).refusals).toMatchObject([{ cause: 'unreachable' }]);
+    expect((await launch({}, cloud)).errors).toMatchObject([{ cause: 'unreachable' }]);
     expect((await cloud.check(region)).find(({ name }) => name === 'machines')).toMatchObject({ isOk: false });
     google.project.silentZones.clear();
-    expect((await endAll(cloud)).refusals).toEqual([]);
+    expect((await endAll(cloud)).errors).toEqual([]);
     expect([google.project.machines.size, google.project.firewalls.size]).toEqual([0, 0]);
   });
 });
@@ -312,17 +317,17 @@ describe('an unreachable zone', () => {
 describe('the fallback', () => {
   it('moves to another zone, and tries an exhausted zone only once', async () => {
     google.project.exhausted.add('us-central1-a');
-    const { instances, refusals } = await launch({ count: 6, zones: ['us-central1-a', 'us-central1-b'] });
+    const { instances, errors } = await launch({ count: 6, zones: ['us-central1-a', 'us-central1-b'] });
     expect(instances.map(({ zone }) => zone)).toEqual(Array.from({ length: 6 }, () => 'us-central1-b'));
-    expect(refusals).toMatchObject([{ code: 'QUILT_GCE_CAPACITY', cause: 'capacity' }]);
+    expect(errors).toMatchObject([{ code: 'QUILT_GCE_CAPACITY', cause: 'capacity' }]);
     const before = callsOf('Instances.Insert');
     expect(before).toBeLessThanOrEqual(12);
   });
 
   it('moves to another zone when one does not offer the type', async () => {
-    const { instances, refusals } = await launch({ machineTypes: ['n2-standard-2'], count: 6 });
+    const { instances, errors } = await launch({ machineTypes: ['n2-standard-2'], count: 6 });
     expect([...new Set(instances.map(({ zone }) => zone))].sort()).toEqual(['us-central1-a', 'us-central1-b']);
-    expect({ count: instances.length, refusals }).toMatchObject({ count: 6, refusals: [{ cause: 'not-found' }] });
+    expect({ count: instances.length, refusals: errors }).toMatchObject({ count: 6, refusals: [{ cause: 'not-found' }] });
   });
 
   it('moves to the next requested type, and to no other', async () => {
@@ -345,10 +350,10 @@ describe('the fallback', () => {
 
   it('launches as many instances as the quota allows, and reports the quota', async () => {
     google.project.quotas.CPUS = 4;
-    const { instances, refusals } = await launch({ count: 4 });
+    const { instances, errors } = await launch({ count: 4 });
     expect(instances.length).toBeLessThan(4);
     expect(google.project.machines.size).toBe(instances.length);
-    expect(refusals[0]).toMatchObject({
+    expect(errors[0]).toMatchObject({
       code: 'QUILT_GCE_QUOTA',
       cause: 'quota',
       message: expect.stringContaining("Quota 'CPUS' exceeded"),
@@ -363,9 +368,9 @@ describe('reserved addresses', () => {
     expect(new Set(instances.map(({ publicAddress }) => publicAddress)).size).toBe(3);
     for (const { publicAddress } of instances) expect(publicAddress).toMatch(/^203\.0\.113\./);
     const [first, ...others] = instances.map(({ id }) => id) as [string, ...string[]];
-    expect((await cloud.terminate(filter, [first])).refusals).toEqual([]);
+    expect((await cloud.terminate(filter, [first])).errors).toEqual([]);
     expect([google.project.addresses.size, google.project.firewalls.size]).toEqual([3, 1]);
-    expect((await cloud.terminate(filter, others)).refusals).toEqual([]);
+    expect((await cloud.terminate(filter, others)).errors).toEqual([]);
     expect([google.project.addresses.size, google.project.firewalls.size]).toEqual([0, 0]);
   });
 
@@ -377,9 +382,9 @@ describe('reserved addresses', () => {
 
   it('over the quota cause an error', async () => {
     google.project.quotas.STATIC_ADDRESSES = 2;
-    const { instances, refusals } = await launch({ address: 'reserved' });
+    const { instances, errors } = await launch({ address: 'reserved' });
     expect(instances.length).toBeLessThanOrEqual(2);
-    expect(refusals).toMatchObject([{ cause: 'quota' }]);
+    expect(errors).toMatchObject([{ cause: 'quota' }]);
   });
 
   it('of another run are left alone', async () => {
@@ -388,7 +393,7 @@ describe('reserved addresses', () => {
     await launch({ address: 'reserved', count: 1, runId: 'run2' }, cloud);
     // Including an address that is not attached to an instance.
     for (const address of google.project.addresses.values()) if (address.name.includes('run2')) address.status = 'RESERVED';
-    expect((await endAll(cloud)).refusals).toEqual([]);
+    expect((await endAll(cloud)).errors).toEqual([]);
     expect([...google.project.addresses.keys()]).toEqual(['us-central1/quilt-run2-gce-0-0']);
     expect([...google.project.firewalls.keys()]).toEqual(['quilt-run2-us-central1']);
   });
@@ -400,7 +405,7 @@ describe('ending', () => {
     await launch({ count: 2, address: 'reserved' }, cloud);
     for (const machine of google.project.machines.values()) Object.assign(machine, { status: 'TERMINATED', endsAtMs: null });
     expect((await list(cloud)).map(({ state }) => state)).toEqual(['stopping', 'stopping']);
-    expect((await cloud.terminate(filter, [])).refusals).toEqual([]);
+    expect((await cloud.terminate(filter, [])).errors).toEqual([]);
     expect([google.project.machines.size, google.project.addresses.size, google.project.firewalls.size]).toEqual([0, 0, 0]);
   });
 
@@ -409,9 +414,9 @@ describe('ending', () => {
     await launch({ count: 1 }, cloud);
     const [machine] = [...google.project.machines.values()];
     Object.assign(machine ?? {}, { status: 'STOPPING' });
-    expect((await cloud.terminate(filter, [])).refusals).toMatchObject([{ code: 'QUILT_GCE_LEAVING' }]);
+    expect((await cloud.terminate(filter, [])).errors).toMatchObject([{ code: 'QUILT_GCE_LEAVING' }]);
     google.project.machines.clear();
-    expect((await cloud.terminate(filter, [])).refusals).toEqual([]);
+    expect((await cloud.terminate(filter, [])).errors).toEqual([]);
     expect(google.project.firewalls.size).toBe(0);
   });
 
@@ -420,8 +425,8 @@ describe('ending', () => {
     await launch({ count: 1 }, cloud);
     google.failNext(1, 403, 'forbidden');
     expect(await cloud.terminate(filter, [])).toMatchObject({
-      ended: [],
-      refusals: [{ cause: 'permission', hint: expect.stringContaining('role') }],
+      terminated: [],
+      errors: [{ cause: 'permission', hint: expect.stringContaining('role') }],
     });
   });
 

@@ -4,8 +4,8 @@
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING } from '../../node/core/config.ts';
 import type { Entry, Manifest } from '../../node/core/messages.ts';
-import { createOne, type OneNode, VOTERS } from '../support/one-node.ts';
-import { createScribe, type Scribe } from '../support/scribe.ts';
+import { createSingleNode, type SingleNode, VOTERS } from '../support/one-node.ts';
+import { createLogBuilder, type LogBuilder } from '../support/scribe.ts';
 import { createStory, manifestOf, STORY_PLAN, signedForTests } from '../support/story.ts';
 
 const { graceMs, formMsMax, leaseMs, stopMs, flushMs } = DEFAULT_TIMING;
@@ -13,8 +13,8 @@ const STEP_MS = 50;
 const drainMsMax = STORY_PLAN.gracefulStopMs + stopMs + flushMs + graceMs;
 
 interface World {
-  readonly scribe: Scribe;
-  readonly one: OneNode;
+  readonly scribe: LogBuilder;
+  readonly one: SingleNode;
   readonly roster: Entry;
 }
 
@@ -23,33 +23,33 @@ interface World {
  * sends heartbeats.
  */
 function member(over: Partial<Manifest> = {}): World {
-  const scribe = createScribe();
-  const one = createOne('b');
+  const scribe = createLogBuilder();
+  const one = createSingleNode('b');
   const hello = one.tick(0).persist;
   for (const node of VOTERS) if (node !== 'b') scribe.hello(node);
-  one.learn(hello);
+  one.receiveEntries(hello);
   const manifest = scribe.manifest('a', over);
   const roster = scribe.roster('a', 1, scribe.found('a', VOTERS), manifest, VOTERS);
-  one.learn(scribe.entries);
-  one.give({ type: 'plan-loaded', plan: STORY_PLAN });
+  one.receiveEntries(scribe.entries);
+  one.dispatch({ type: 'plan-loaded', plan: STORY_PLAN });
   return { scribe, one, roster };
 }
 
 /** Runs until the node exits. The coordinator's heartbeats arrive until `heartbeatsUntilMs`. */
-function exitOf(one: OneNode, heartbeatsUntilMs: number, untilMs = 400_000): { atMs: number; exit: string; message: string } {
+function exitOf(one: SingleNode, heartbeatsUntilMs: number, untilMs = 400_000): { atMs: number; exit: string; message: string } {
   for (let ms = STEP_MS; ms <= untilMs; ms += STEP_MS) {
     one.at(ms);
     const heartbeat = { type: 'heartbeat', term: 1, heartbeat: ms, swarmMs: ms } as const;
-    const heard = ms <= heartbeatsUntilMs && ms % 1000 === 0 ? one.give({ type: 'gossip', from: 'a', gossip: heartbeat }).exit : null;
+    const heard = ms <= heartbeatsUntilMs && ms % 1000 === 0 ? one.dispatch({ type: 'gossip', from: 'a', gossip: heartbeat }).exit : null;
     const exit = heard ?? one.tick(ms).exit;
     if (exit !== null) return { atMs: ms, ...exit };
   }
   throw new Error('the node never exited');
 }
 
-const phase = ({ scribe, one, roster }: World, over: Parameters<Scribe['phase']>[3]): Entry => {
+const phase = ({ scribe, one, roster }: World, over: Parameters<LogBuilder['phase']>[3]): Entry => {
   const entry = scribe.phase('a', 1, roster, over);
-  one.learn([entry]);
+  one.receiveEntries([entry]);
   return entry;
 };
 
@@ -73,7 +73,7 @@ describe('a node exits on its own', () => {
   });
 
   it('when the swarm never formed', () => {
-    const one = createOne('b');
+    const one = createSingleNode('b');
     const { atMs, exit } = exitOf(one, 0);
     expect(exit).toBe('capacityNeverReached');
     expect(atMs).toBe(Math.ceil((formMsMax + graceMs + 1) / STEP_MS) * STEP_MS);
@@ -89,8 +89,8 @@ describe('a node exits on its own', () => {
 
   it('at a limit that a restart does not reset: it had recorded 20 s', () => {
     const { scribe } = member({ wallMsMax: 30_000 });
-    const one = createOne('b', { incarnation: 2 }, { entries: scribe.entries, windowLast: 20 });
-    one.give({ type: 'plan-loaded', plan: STORY_PLAN });
+    const one = createSingleNode('b', { incarnation: 2 }, { entries: scribe.entries, windowLast: 20 });
+    one.dispatch({ type: 'plan-loaded', plan: STORY_PLAN });
     const { atMs, exit } = exitOf(one, 400_000);
     expect(exit).toBe('budgetReached');
     expect(atMs).toBeLessThanOrEqual(10_000 + drainMsMax + STEP_MS);
@@ -98,10 +98,10 @@ describe('a node exits on its own', () => {
 
   it('at a limit that a restart does not reset: it has no spool, and most nodes in its batch log had recorded 20 s', () => {
     const { scribe } = member({ wallMsMax: 30_000 });
-    const one = createOne('b', { incarnation: 2 }, { entries: scribe.entries, windowLast: 0 });
-    one.give({ type: 'plan-loaded', plan: STORY_PLAN });
+    const one = createSingleNode('b', { incarnation: 2 }, { entries: scribe.entries, windowLast: 0 });
+    one.dispatch({ type: 'plan-loaded', plan: STORY_PLAN });
     const held = new Map([20, 20, 9000].map((last, index) => [`n${index}`, { intervals: [{ first: 1, last }] }]));
-    one.give({ type: 'windows-held', held, isCaughtUp: true, handedOverTo: null });
+    one.dispatch({ type: 'windows-held', held, isCaughtUp: true, handedOverTo: null });
     const { atMs, exit } = exitOf(one, 400_000);
     expect(exit).toBe('budgetReached');
     expect(atMs).toBeGreaterThan(10_000);
@@ -120,20 +120,20 @@ describe('a node exits on its own', () => {
     const world = member();
     const draining = phase(world, { phase: 'draining', reason: 'completed' });
     const sealed = world.scribe.phase('a', 1, draining, { phase: 'sealed', exit: 'thresholdFailed', message: 'p95' });
-    expect(world.one.learn([sealed]).persist.map(({ kind }) => kind)).toContain('bye');
+    expect(world.one.receiveEntries([sealed]).persist.map(({ kind }) => kind)).toContain('bye');
     const { atMs, exit } = exitOf(world.one, 0, 1500);
     expect(exit).toBe('thresholdFailed');
     expect(atMs).toBeGreaterThan(STEP_MS);
   });
 
-  it.each<[string, Parameters<OneNode['give']>[0], string]>([
+  it.each<[string, Parameters<SingleNode['dispatch']>[0], string]>([
     ['a second signal', { type: 'signal', mode: 'now' }, 'stoppedByOperator'],
     ['the death of its parent process', { type: 'signal', mode: 'orphaned' }, 'quorumLost'],
     ['a disk failure', { type: 'storage-failed', message: 'no space' }, 'internalFault'],
   ])('immediately on %s', (_, event, exit) => {
     const { one } = member();
     one.at(100);
-    expect(one.give(event).exit).toMatchObject({ exit });
+    expect(one.dispatch(event).exit).toMatchObject({ exit });
     expect(one.tick(200).exit, 'once').toBeNull();
   });
 
@@ -141,7 +141,7 @@ describe('a node exits on its own', () => {
     const world = member();
     phase(world, { phase: 'running' });
     world.one.at(10);
-    world.one.give({ type: 'signal', mode: 'leave' });
+    world.one.dispatch({ type: 'signal', mode: 'leave' });
     const { atMs, exit } = exitOf(world.one, 60_000, 60_000);
     expect(exit).toBe('stoppedByOperator');
     expect(atMs).toBeLessThanOrEqual(flushMs + 3 * STEP_MS);

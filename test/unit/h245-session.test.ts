@@ -7,14 +7,14 @@ import { formatsOf } from '../../node/h323/control/formats.ts';
 import { writeAddress } from '../../node/h323/control/proposal.ts';
 import type { CommandMessage, ControlMessage, RequestMessage } from '../../node/wire/h323/h245.ts';
 import type { AudioCapability, Capability } from '../../node/wire/h323/h245-capabilities.ts';
-import { numberOf, parameter } from '../../node/wire/h323/h245-common.ts';
-import { deliver, namesOf, Side, type SideInit, TIMEOUT_MS } from '../support/h245-side.ts';
+import { genericParameter, genericParameterValue } from '../../node/wire/h323/h245-common.ts';
+import { deliver, H245Side, type H245SideInit, namesOf, TIMEOUT_MS } from '../support/h245-side.ts';
 
 const SEEDS = 40;
 const room = { video: ['H264', 'H263'], content: ['H264'] };
 
-function connect(one: Side, other: Side, isFast = false): [Side, Side] {
-  if (isFast) one.control.takeFast(other.control.answerFast(one.control.offerFast()));
+function connect(one: H245Side, other: H245Side, isFast = false): [H245Side, H245Side] {
+  if (isFast) one.control.applyFastConnectAnswer(other.control.answerFastConnect(one.control.offerFastConnect()));
   return [one.begin(), other.begin()];
 }
 
@@ -29,8 +29,8 @@ describe('two sessions', () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const rng = createRng(seed);
       const sides = connect(
-        new Side({ ...room, audio: ['opus', 'G722', 'PCMA'], random: rng.float }),
-        new Side({ ...room, audio: ['PCMA', 'G7221', 'G722'], video: ['H263', 'H264'], random: rng.float }),
+        new H245Side({ ...room, audio: ['opus', 'G722', 'PCMA'], random: rng.float }),
+        new H245Side({ ...room, audio: ['PCMA', 'G7221', 'G722'], video: ['H263', 'H264'], random: rng.float }),
         seed % 2 === 0,
       );
       const [one, other] = sides;
@@ -48,7 +48,8 @@ describe('two sessions', () => {
         received: [other.flows('receive'), one.flows('receive')],
         mainChannels: [sent[0]![0], sent[0]![1]],
         hasTwoPresenters: sent.flat().length > 5,
-        responses: sides.flatMap((side) => [...side.refusals('content'), ...side.refusals('hold'), ...side.refusals('round-trip')]).length,
+        responses: sides.flatMap((side) => [...side.rejections('content'), ...side.rejections('hold'), ...side.rejections('round-trip')])
+          .length,
         opened: sides.flatMap(({ events }) => events.filter(({ kind }) => kind === 'opened')).length,
         left: sides.flatMap((side) => [side.control.dueMs(), ...side.ends, ...side.counts, ...side.outbox]),
       }).toEqual({
@@ -72,18 +73,22 @@ describe('two sessions', () => {
   ])('open %s with slow start and fast connect', (name, payloadType) => {
     for (const isFast of [false, true]) {
       const host = '2001:db8::2';
-      const [one, other] = connect(new Side({ audio: [name], ...room }), new Side({ audio: ['PCMU', name], host, role: 'mcu' }), isFast);
+      const [one, other] = connect(
+        new H245Side({ audio: [name], ...room }),
+        new H245Side({ audio: ['PCMU', name], host, role: 'mcu' }),
+        isFast,
+      );
       deliver(one, other);
       const channel = { codec: { name }, payloadType, ptimeMs: 20, dtmfPayloadType: 101, rtp: { host, port: 5000 }, rtcp: { port: 5001 } };
       expect(one.control.channels()).toMatchObject([channel, channel]);
       expect(one.events).toContainEqual({ kind: 'opened', declined: ['video'] });
-      expect(one.refusals('OLC')).toEqual(isFast ? [] : [null]);
+      expect(one.rejections('OLC')).toEqual(isFast ? [] : [null]);
     }
   });
 
   it('need no H.245 after fast connect, nor without media', () => {
-    const [one, silent] = [new Side(room), new Side({ audio: [] })];
-    one.control.takeFast(new Side().control.answerFast([Uint8Array.of(255), ...one.control.offerFast()]));
+    const [one, silent] = [new H245Side(room), new H245Side({ audio: [] })];
+    one.control.applyFastConnectAnswer(new H245Side().control.answerFastConnect([Uint8Array.of(255), ...one.control.offerFastConnect()]));
     for (const side of [one, silent]) side.control.openChannels();
     expect([one.events.at(-1), ...silent.events]).toEqual([
       { kind: 'opened', declined: ['video'] },
@@ -91,25 +96,25 @@ describe('two sessions', () => {
     ]);
   });
 
-  it.each<[string, SideInit, SideInit, string[]]>([
+  it.each<[string, H245SideInit, H245SideInit, string[]]>([
     ['retry after a master/slave tie', { random: draws(1, 0.25) }, { random: draws(2, 0.75) }, []],
     ['give up after repeated ties', { random: () => 0.5 }, { random: () => 0.5 }, ['msd-tie']],
     ['end without a common codec', { audio: ['opus'] }, { role: 'mcu' }, ['no-common-codec']],
   ])('%s', (_, oneInit, otherInit, ends) => {
-    const [one, other] = connect(new Side(oneInit), new Side(otherInit));
+    const [one, other] = connect(new H245Side(oneInit), new H245Side(otherInit));
     deliver(one, other);
     expect([one.ends, other.ends, one.flows('send').length]).toEqual([ends, ends, 1 - ends.length]);
   });
 
   it('break a tie for the token, and release it on request', () => {
     const [one, other] = connect(
-      new Side({ ...room, random: draws(1, 0.1, 0.5, 0.9) }),
-      new Side({ ...room, random: draws(2, 0.2, 0.5, 0.1) }),
+      new H245Side({ ...room, random: draws(1, 0.1, 0.5, 0.9) }),
+      new H245Side({ ...room, random: draws(2, 0.2, 0.5, 0.1) }),
     );
     deliver(one, other);
     for (const side of [one, other]) side.control.setContent(true);
     deliver(one, other);
-    expect([one.refusals('content'), other.refusals('content'), other.flows('receive')[2]]).toEqual([
+    expect([one.rejections('content'), other.rejections('content'), other.flows('receive')[2]]).toEqual([
       [null],
       ['rejected'],
       'content H264 97',
@@ -120,18 +125,18 @@ describe('two sessions', () => {
   });
 
   it('carry DTMF input in both forms, and the end of the session', () => {
-    const [one, other] = [new Side(), new Side({ role: 'mcu' })];
+    const [one, other] = [new H245Side(), new H245Side({ role: 'mcu' })];
     one.control.sendInput('1');
     deliver(...connect(one, other));
     one.control.sendInput('#x\u20ac');
     one.control.end();
-    const said = one.said();
+    const said = one.takeSent();
     expect(said.map(({ indication }) => indication?.userInput)).toMatchObject([
       { signal: { signalType: '#' } },
       { alphanumeric: 'x' },
       undefined,
     ]);
-    other.hear(...said);
+    other.receive(...said);
     expect(other.events.flatMap((event) => (event.kind === 'input' ? event.digits : []))).toEqual(['1', '#', 'x']);
     expect(other.ends).toEqual(['remote']);
   });
@@ -143,10 +148,12 @@ const h264 = (profile: number, level: number) => ({
   genericVideoCapability: {
     capabilityIdentifier: { standard: '0.0.8.241.0.0.1' },
     maxBitRate: 1280,
-    collapsing: [parameter(41, { booleanArray: profile }), parameter(42, { unsignedMin: level })],
+    collapsing: [genericParameter(41, { booleanArray: profile }), genericParameter(42, { unsignedMin: level })],
   },
 });
-const videoCapabilityExtension = [{ capabilityIdentifier: { standard: '0.0.8.239.1.2' }, collapsing: [parameter(1, { booleanArray: 1 })] }];
+const videoCapabilityExtension = [
+  { capabilityIdentifier: { standard: '0.0.8.239.1.2' }, collapsing: [genericParameter(1, { booleanArray: 1 })] },
+];
 const bridge: Capability[] = [
   ...g711,
   { receiveVideoCapability: h264(8, 85) },
@@ -177,10 +184,10 @@ const reject = (forwardLogicalChannelNumber: number): ControlMessage => ({
 });
 const lastOpened = (said: ControlMessage[]) => said.at(-1)?.request?.openLogicalChannel?.forwardLogicalChannelParameters;
 
-function inCall(): Side {
-  const side = new Side(room).begin();
-  side.hear(setOf(bridge), setAck(), slave);
-  side.hear(ack(101), ack(1101, { dynamicRTPPayloadType: 109 }));
+function inCall(): H245Side {
+  const side = new H245Side(room).begin();
+  side.receive(setOf(bridge), setAck(), slave);
+  side.receive(ack(101), ack(1101, { dynamicRTPPayloadType: 109 }));
   return side;
 }
 
@@ -199,24 +206,24 @@ describe('a scripted peer', () => {
     ['too-many-channels', Array.from({ length: 1000 }, (_, index) => open(index + 1, { g711Ulaw64k: 20 }))],
     ['too-many-channels', Array.from({ length: 1000 }, (_, index) => open(index + 1, { g729: 2 }))],
   ])('ends the session with %s (%#)', (cause, script) => {
-    const side = new Side().begin();
-    const answers = script.flatMap((message) => side.hear(message));
+    const side = new H245Side().begin();
+    const answers = script.flatMap((message) => side.receive(message));
     side.wait();
     expect([side.ends, side.control.dueMs()]).toEqual([[cause], Infinity]);
     expect(answers.length).toBeLessThanOrEqual(64);
   });
 
   it('may ring for a long time, and ignore the H.245 messages in the Setup', () => {
-    const side = new Side();
+    const side = new H245Side();
     side.control.start();
     side.wait(10 * TIMEOUT_MS);
-    expect(namesOf(side.begin().said())).toEqual(['terminalCapabilitySet', 'masterSlaveDetermination']);
+    expect(namesOf(side.begin().takeSent())).toEqual(['terminalCapabilitySet', 'masterSlaveDetermination']);
     side.wait(TIMEOUT_MS - 1);
-    expect(namesOf(side.hear(setOf(g711), setAck(2), slave))).toContain('openLogicalChannel');
+    expect(namesOf(side.receive(setOf(g711), setAck(2), slave))).toContain('openLogicalChannel');
   });
 
   it('receives no more than it offered, and as master chooses the codec and payload type', () => {
-    const video = lastOpened(new Side(room).begin().hear(setOf(bridge), setAck(), slave));
+    const video = lastOpened(new H245Side(room).begin().receive(setOf(bridge), setAck(), slave));
     expect(video?.dataType.videoData).toEqual(h264(64, 43));
     expect(inCall().control.channels()).toMatchObject([
       { codec: { name: 'PCMA' }, ptimeMs: 10, dtmfPayloadType: null, rtcp: { port: 6001 } },
@@ -225,22 +232,22 @@ describe('a scripted peer', () => {
   });
 
   it('receives its own codec after a conflict, and a session ID if it specifies none', () => {
-    const side = new Side({ audio: ['PCMA', 'PCMU', 'G722'] }).begin();
-    side.hear(setOf([...g711, { receiveAudioCapability: { g722_64k: 20 } }]), setAck(), slave);
-    const said = side.hear(open(1, { g722_64k: 20 }, 0), reject(101));
+    const side = new H245Side({ audio: ['PCMA', 'PCMU', 'G722'] }).begin();
+    side.receive(setOf([...g711, { receiveAudioCapability: { g722_64k: 20 } }]), setAck(), slave);
+    const said = side.receive(open(1, { g722_64k: 20 }, 0), reject(101));
     expect(said[0]?.response?.openLogicalChannelAck?.forwardMultiplexAckParameters?.h2250LogicalChannelAckParameters?.sessionID).toBe(1);
-    side.hear(ack(102));
-    expect([side.flows('send'), side.refusals('OLC')]).toEqual([['audio G722 9'], [null]]);
+    side.receive(ack(102));
+    expect([side.flows('send'), side.rejections('OLC')]).toEqual([['audio G722 9'], [null]]);
   });
 
   it('receives no DTMF on the audio payload type, nor on a channel that it has stopped', () => {
-    const [stopped, other] = connect(new Side(), new Side({ role: 'mcu' }));
+    const [stopped, other] = connect(new H245Side(), new H245Side({ role: 'mcu' }));
     deliver(stopped, other);
-    stopped.hear({ command: { flowControlCommand: { scope: { wholeMultiplex: null }, restriction: { maximumBitRate: 0 } } } });
+    stopped.receive({ command: { flowControlCommand: { scope: { wholeMultiplex: null }, restriction: { maximumBitRate: 0 } } } });
     expect(stopped.control.channels()[0]?.dtmfPayloadType).toBeNull();
-    const side = new Side({ audio: ['opus'] });
-    side.control.answerFast(new Side({ audio: ['opus'] }).control.offerFast());
-    side.hear(setOf([{ receiveRTPAudioTelephonyEventCapability: { dynamicRTPPayloadType: 111, audioTelephoneEvent: '0-15' } }]));
+    const side = new H245Side({ audio: ['opus'] });
+    side.control.answerFastConnect(new H245Side({ audio: ['opus'] }).control.offerFastConnect());
+    side.receive(setOf([{ receiveRTPAudioTelephonyEventCapability: { dynamicRTPPayloadType: 111, audioTelephoneEvent: '0-15' } }]));
     expect(side.control.channels()[0]).toMatchObject({ payloadType: 111, dtmfPayloadType: null });
   });
 
@@ -254,46 +261,46 @@ describe('a scripted peer', () => {
 
   it('pauses us, and then restarts the negotiation', () => {
     const side = inCall();
-    expect(namesOf(side.hear(setOf([])))).toEqual(['terminalCapabilitySetAck', 'closeLogicalChannel', 'closeLogicalChannel']);
+    expect(namesOf(side.receive(setOf([])))).toEqual(['terminalCapabilitySetAck', 'closeLogicalChannel', 'closeLogicalChannel']);
     expect(side.control.dueMs()).toBe(Infinity);
-    const said = side.hear(setOf(bridge, 1, 9));
+    const said = side.receive(setOf(bridge, 1, 9));
     expect([said[0], ...namesOf(said.slice(1))]).toEqual([setAck(9), 'terminalCapabilitySet', 'masterSlaveDetermination']);
-    expect(namesOf(side.hear(setAck(2), slave))).toEqual(['masterSlaveDeterminationAck', 'openLogicalChannel', 'openLogicalChannel']);
+    expect(namesOf(side.receive(setAck(2), slave))).toEqual(['masterSlaveDeterminationAck', 'openLogicalChannel', 'openLogicalChannel']);
   });
 
   it('ends the call if it accepts none of our channels after a pause', () => {
     const side = inCall();
-    side.hear(setOf([]));
+    side.receive(setOf([]));
     expect(side.control.isPaused()).toBe(true);
-    side.hear(setOf(bridge, 1, 9), setAck(2), slave);
+    side.receive(setOf(bridge, 1, 9), setAck(2), slave);
     side.wait();
     expect([side.control.isPaused(), side.ends]).toEqual([false, ['olc-timeout']]);
   });
 
   it('withdraws a capability, but cannot add an unlimited number', () => {
     const side = inCall();
-    side.hear(setOf([undefined]));
-    side.hear(ack(102));
+    side.receive(setOf([undefined]));
+    side.receive(ack(102));
     expect(side.flows('send')).toEqual(['audio PCMU 0', 'video H264 109']);
-    const answers = [1, 2, 3, 4].flatMap((round) => side.hear(setOf(Array(256).fill(g711[0]), round * 256)));
+    const answers = [1, 2, 3, 4].flatMap((round) => side.receive(setOf(Array(256).fill(g711[0]), round * 256)));
     expect(namesOf(answers).slice(2)).toEqual(['terminalCapabilitySetAck', 'terminalCapabilitySetReject']);
   });
 
   it('as an MCU assigns our terminal label, grants the token and assigns the content session', () => {
     const side = inCall();
-    const messageContent = [parameter(126, { logical: null })];
+    const messageContent = [genericParameter(126, { logical: null })];
     const granted = {
       response: { genericResponse: { messageIdentifier: { standard: '0.0.8.239.2' }, subMessageIdentifier: 4, messageContent } },
     };
-    const sessionAsked = () => lastOpened(side.hear(granted))?.multiplexParameters.h2250LogicalChannelParameters?.sessionID;
-    side.hear({ indication: { conferenceIndication: { terminalNumberAssign: { mcuNumber: 1, terminalNumber: 3 } } } });
+    const sessionAsked = () => lastOpened(side.receive(granted))?.multiplexParameters.h2250LogicalChannelParameters?.sessionID;
+    side.receive({ indication: { conferenceIndication: { terminalNumberAssign: { mcuNumber: 1, terminalNumber: 3 } } } });
     side.control.setContent(true);
-    expect(numberOf(side.said()[0]?.request?.genericRequest?.messageContent, 44)).toBe(259);
+    expect(genericParameterValue(side.takeSent()[0]?.request?.genericRequest?.messageContent, 44)).toBe(259);
     expect(sessionAsked()).toBe(0);
-    expect(namesOf(side.hear(ack(2101, { sessionID: 5 })))).toEqual(['miscellaneousIndication', 'genericIndication']);
+    expect(namesOf(side.receive(ack(2101, { sessionID: 5 })))).toEqual(['miscellaneousIndication', 'genericIndication']);
     side.control.setContent(false);
-    expect(namesOf(side.said())).toEqual(['closeLogicalChannel', 'genericCommand']);
-    expect(namesOf(side.hear(granted))).toEqual(['genericCommand']);
+    expect(namesOf(side.takeSent())).toEqual(['closeLogicalChannel', 'genericCommand']);
+    expect(namesOf(side.receive(granted))).toEqual(['genericCommand']);
     side.control.setContent(true);
     expect(sessionAsked()).toBe(5);
   });
@@ -304,7 +311,7 @@ describe('a scripted peer', () => {
     side.control.setHeld(true);
     side.control.roundTrip();
     side.wait();
-    expect([...side.refusals('content'), ...side.refusals('hold'), ...side.refusals('round-trip'), ...side.ends]).toEqual(
+    expect([...side.rejections('content'), ...side.rejections('hold'), ...side.rejections('round-trip'), ...side.ends]).toEqual(
       Array(3).fill('timeout'),
     );
   });
@@ -312,10 +319,10 @@ describe('a scripted peer', () => {
   it('requests a keyframe, and stops and resumes the video', () => {
     const side = inCall();
     const limitAfter = (restriction: NonNullable<CommandMessage['flowControlCommand']>['restriction']) => {
-      side.hear({ command: { flowControlCommand: { scope: { logicalChannelNumber: 1101 }, restriction } } });
+      side.receive({ command: { flowControlCommand: { scope: { logicalChannelNumber: 1101 }, restriction } } });
       return side.control.channels()[1]?.bitsPerSecondMax;
     };
-    side.hear({ command: { miscellaneousCommand: { logicalChannelNumber: 1101, type: { videoFastUpdatePicture: null } } } });
+    side.receive({ command: { miscellaneousCommand: { logicalChannelNumber: 1101, type: { videoFastUpdatePicture: null } } } });
     expect(side.events.at(-1)).toEqual({ kind: 'fast-update', of: 'video' });
     expect([limitAfter({ maximumBitRate: 0 }), limitAfter({ noRestriction: null })]).toEqual([0, 128_000]);
   });
@@ -334,14 +341,14 @@ describe('a scripted peer', () => {
     ['conferenceResponse', { conferenceRequest: { enterH243TerminalID: null } }],
     ['functionNotSupported', { unknownExtension: { index: 20, bytes: Uint8Array.of(1) } }],
   ])('receives the response %s', (answers, request) => {
-    expect(namesOf(inCall().hear({ request })).join(' ')).toBe(answers);
+    expect(namesOf(inCall().receive({ request })).join(' ')).toBe(answers);
   });
 
   it('receives an error for undecodable messages other than indications, up to a limit', () => {
     const side = inCall();
-    expect(side.hear(Uint8Array.of(0x6d))).toEqual([]);
-    expect(side.hear(Uint8Array.of(0x03))[0]?.indication?.functionNotSupported?.cause).toEqual({ syntaxError: null });
-    for (let count = 0; count < 20; count++) side.hear(Uint8Array.of(0x03));
+    expect(side.receive(Uint8Array.of(0x6d))).toEqual([]);
+    expect(side.receive(Uint8Array.of(0x03))[0]?.indication?.functionNotSupported?.cause).toEqual({ syntaxError: null });
+    for (let count = 0; count < 20; count++) side.receive(Uint8Array.of(0x03));
     expect([side.ends, side.counts.length]).toEqual([['protocol'], 16]);
   });
 });

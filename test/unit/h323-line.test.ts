@@ -5,52 +5,52 @@ import { expect, it, vi } from 'vitest';
 import type { CallStreams } from '../../node/calls/streams.ts';
 import type { CallListener } from '../../node/calls/types.ts';
 import { createOffers } from '../../node/endpoints/h323/channels.ts';
-import { streamsOf } from '../../node/endpoints/h323/compile.ts';
-import { H323Line, type LineGroup } from '../../node/endpoints/h323/line.ts';
-import { optionsShape } from '../../node/endpoints/h323/options.ts';
-import type { Channel } from '../../node/h323/control/types.ts';
-import type { H323Call, CallListener as StackListener } from '../../node/h323/types.ts';
+import { h323StreamsOf } from '../../node/endpoints/h323/compile.ts';
+import { H323CallAdapter, type H323CallGroup } from '../../node/endpoints/h323/line.ts';
+import { optionsSchema } from '../../node/endpoints/h323/options.ts';
+import type { LogicalChannel } from '../../node/h323/control/types.ts';
+import type { H323Call, H323EventListener as StackListener } from '../../node/h323/types.ts';
 
 const at = (port: number) => ({ host: '127.0.0.1', port });
-const channel = (kind: Channel['kind'], direction: Channel['direction'], bitsPerSecondMax?: number): Channel => {
+const channel = (kind: LogicalChannel['kind'], direction: LogicalChannel['direction'], bitsPerSecondMax?: number): LogicalChannel => {
   const codec = { name: kind === 'audio' ? 'PCMU' : 'H264', clockRateHz: 8000 };
   return { kind, direction, codec, payloadType: 0, ptimeMs: null, dtmfPayloadType: null, rtp: at(4000), rtcp: at(4001), bitsPerSecondMax };
 };
-const SOUND = [channel('audio', 'send'), channel('audio', 'receive')];
+const AUDIO = [channel('audio', 'send'), channel('audio', 'receive')];
 
 function connected() {
   const unexpected: string[] = [];
-  const options = optionsShape.parse({ server: 'h323:127.0.0.1', call: 'echo', media: { video: 'video-150k' } });
-  const offers = createOffers(options, streamsOf(options));
+  const options = optionsSchema.parse({ server: 'h323:127.0.0.1', call: 'echo', media: { video: 'video-150k' } });
+  const offers = createOffers(options, h323StreamsOf(options));
   const group = { options, offers, series: { unexpected: (kind: string) => unexpected.push(kind) }, media: { admitTarget: vi.fn() } };
-  const media = { agree: vi.fn<CallStreams['agree']>(() => null), start: vi.fn() };
+  const media = { agree: vi.fn<CallStreams['applyNegotiated']>(() => null), start: vi.fn() };
   const call = { direction: 'out', channels: vi.fn(), isPaused: vi.fn() };
-  let tell!: StackListener;
-  const line = new H323Line(group as unknown as LineGroup, media as unknown as CallStreams, 0, null, (onEvent) => {
-    tell = onEvent;
+  let emit!: StackListener;
+  const line = new H323CallAdapter(group as unknown as H323CallGroup, media as unknown as CallStreams, 0, null, (onEvent) => {
+    emit = onEvent;
     return call as unknown as H323Call;
   });
   line.listen({ answered: vi.fn(), opened: vi.fn(), ended: vi.fn() } as unknown as CallListener);
-  tell({ kind: 'connected' }, 0);
-  const have = (channels: readonly Channel[], isPaused = false): void => {
+  emit({ kind: 'connected' }, 0);
+  const setChannels = (channels: readonly LogicalChannel[], isPaused = false): void => {
     call.channels.mockReturnValue(channels);
     call.isPaused.mockReturnValue(isPaused);
-    tell({ kind: 'channels' }, 0);
+    emit({ kind: 'channels' }, 0);
   };
-  return { tell, have, media, unexpected };
+  return { tell: emit, have: setChannels, media, unexpected };
 }
 
 it('audio starts before the response about video', () => {
-  const { have, media } = connected();
+  const { have: setChannels, media } = connected();
   expect(media.start).not.toHaveBeenCalled();
-  have(SOUND);
+  setChannels(AUDIO);
   expect(media.start).toHaveBeenCalledOnce();
 });
 
 it.each([true, false])('audio is still expected when its channels close, unless the peer put us on hold (%s)', (isPaused) => {
-  const { have, media } = connected();
-  have(SOUND);
-  have([], isPaused);
+  const { have: setChannels, media } = connected();
+  setChannels(AUDIO);
+  setChannels([], isPaused);
   expect(media.agree.mock.lastCall?.[0]).toMatchObject([{ kind: 'audio', isReceiving: !isPaused }]);
 });
 
@@ -59,10 +59,10 @@ it.each([
   [['rate-above-limit'], [channel('video', 'send', 64_000), channel('video', 'receive')]],
   [['video-not-returned'], [channel('video', 'send')]],
 ])('video shortfalls are counted once per call: %j', (kinds, video) => {
-  const { tell, have, unexpected } = connected();
-  have(video);
-  have([...SOUND, ...video]);
-  tell({ kind: 'opened', declined: [] }, 0);
-  tell({ kind: 'ended', by: 'local', detail: '' }, 6000);
+  const { tell: emit, have: setChannels, unexpected } = connected();
+  setChannels(video);
+  setChannels([...AUDIO, ...video]);
+  emit({ kind: 'opened', declined: [] }, 0);
+  emit({ kind: 'ended', by: 'local', detail: '' }, 6000);
   expect(unexpected).toEqual(kinds);
 });

@@ -4,13 +4,13 @@
 
 import { expect, onTestFinished, test } from 'vitest';
 import { fromTransport, hexOf } from '../../node/h323/addresses.ts';
-import type { Address, CallEvent, IncomingCall, Pipe, PipeReader, TerminalInit } from '../../node/h323/types.ts';
+import type { H323Address, H323CallEvent, H323IncomingCall, H323TerminalInit, TcpStream, TcpStreamReader } from '../../node/h323/types.ts';
 import { H323UserInformation } from '../../node/wire/h323/h225.ts';
 import { MultimediaSystemControlMessage, OpenLogicalChannel } from '../../node/wire/h323/h245.ts';
 import { decodeQ931 } from '../../node/wire/h323/q931.ts';
 import { RasMessage } from '../../node/wire/h323/ras.ts';
 import { decodePer } from '../../node/wire/per/codec.ts';
-import { framed, PEER_MESSAGES, unframing } from '../support/h323-peer.ts';
+import { createTpktReader, frameTpkt, PEER_MESSAGES } from '../support/h323-peer.ts';
 import { MemoryTcp } from '../support/h323-tcp.ts';
 import {
   dial,
@@ -25,7 +25,7 @@ import {
   type Watched,
   watch,
 } from '../support/target-h323-client.ts';
-import { createLabNetwork } from '../support/target-sip-lab.ts';
+import { createTargetTestNetwork } from '../support/target-sip-lab.ts';
 import { until } from '../support/until.ts';
 
 const PEER = '127.0.0.2';
@@ -39,9 +39,9 @@ function must<Value>(result: { ok: true; value: Value } | { ok: false; failure: 
 
 class Player {
   readonly tcp = new MemoryTcp(realTimers());
-  readonly network = createLabNetwork();
-  readonly #pipes: { q931?: Pipe; h245?: Pipe } = {};
-  readonly #heard = new Set<string>();
+  readonly network = createTargetTestNetwork();
+  readonly #pipes: { q931?: TcpStream; h245?: TcpStream } = {};
+  readonly #received = new Set<string>();
   /** Values for the placeholders in the file. */
   readonly #ours = new Map<string, string>();
   #rasPort = 0;
@@ -53,13 +53,13 @@ class Player {
     });
   }
 
-  connect(layer: 'q931' | 'h245', to: Address): void {
+  connect(layer: 'q931' | 'h245', to: H323Address): void {
     this.#pipes[layer] = this.tcp.at(PEER).connect(to, this.#reader(layer));
   }
 
   async play(script: string): Promise<void> {
     for (const word of script.split(' ')) {
-      if (word.startsWith('?')) await until(word, () => this.#hasHeard(word.slice(1)));
+      if (word.startsWith('?')) await until(word, () => this.#hasReceived(word.slice(1)));
       else this.#send(word);
     }
   }
@@ -71,32 +71,32 @@ class Player {
       'hex',
     );
     if (layer === 'ras') this.network.deliver(bytes, this.network.address(PEER, 1719), this.#rasPort);
-    else this.#pipes[layer]!.write(framed(bytes));
+    else this.#pipes[layer]!.write(frameTpkt(bytes));
   }
 
-  #hasHeard(name: string): boolean {
+  #hasReceived(name: string): boolean {
     for (const { bytes, fromPort } of this.network.sent.splice(0)) {
       const request = must(decodePer(RasMessage, bytes));
       this.#rasPort = fromPort;
       this.#note(request);
       this.#answerTo((request.gatekeeperRequest ?? request.registrationRequest ?? request.admissionRequest)?.requestSeqNum);
     }
-    return this.#heard.has(name);
+    return this.#received.has(name);
   }
 
-  #reader(layer: 'q931' | 'h245'): PipeReader {
+  #reader(layer: 'q931' | 'h245'): TcpStreamReader {
     return {
       onOpen() {},
       onEnd() {},
-      onBytes: unframing((bytes) => (layer === 'q931' ? this.#hearSignal(bytes) : this.#hearControl(bytes))),
+      onBytes: createTpktReader((bytes) => (layer === 'q931' ? this.#onSignal(bytes) : this.#onControl(bytes))),
     };
   }
 
-  #hearSignal(bytes: Uint8Array): void {
+  #onSignal(bytes: Uint8Array): void {
     const { userUser, callReference } = must(decodeQ931(bytes));
     const { h323MessageBody: body, h245Control = [] } = must(decodePer(H323UserInformation, userUser!)).h323UuPdu;
     this.#note(body);
-    for (const pdu of h245Control) this.#hearControl(pdu);
+    for (const pdu of h245Control) this.#onControl(pdu);
     if (body.connect?.h245Address !== undefined) this.connect('h245', fromTransport(body.connect.h245Address)!);
     if (body.setup === undefined) return;
     const { callIdentifier, conferenceID, fastStart = [] } = body.setup;
@@ -106,7 +106,7 @@ class Player {
     this.#answerTo(offers.find((offer) => offer.reverseLogicalChannelParameters === undefined)?.forwardLogicalChannelNumber);
   }
 
-  #hearControl(bytes: Uint8Array): void {
+  #onControl(bytes: Uint8Array): void {
     const { request, response, command } = must(decodePer(MultimediaSystemControlMessage, bytes));
     this.#note({ ...request, ...response, ...command });
     const sequence = request?.terminalCapabilitySet?.sequenceNumber;
@@ -115,7 +115,7 @@ class Player {
   }
 
   #note(choice: object): void {
-    for (const name of Object.keys(choice)) this.#heard.add(name);
+    for (const name of Object.keys(choice)) this.#received.add(name);
   }
 
   /** These numbers start at 1, which PER encodes as 0. */
@@ -124,7 +124,7 @@ class Player {
   }
 }
 
-async function meet(init: Partial<TerminalInit>) {
+async function meet(init: Partial<H323TerminalInit>) {
   const player = new Player();
   const counted: string[] = [];
   // This number makes us the master against the peer's number.
@@ -138,11 +138,11 @@ async function meet(init: Partial<TerminalInit>) {
   onTestFinished(close);
   await Promise.all([player.listen('q931', 1720), player.listen('h245', 1721)]);
 
-  async function expectCall({ event, channelNow }: Watched, goodbye: string): Promise<void> {
+  async function expectCall({ event, channelNow }: Watched, teardown: string): Promise<void> {
     expect(await event('opened')).toMatchObject({ declined: [] });
     const audio = { codec: { name: 'PCMA' }, payloadType: 8, dtmfPayloadType: 101, rtp: { host: PEER, port: 5000 }, rtcp: { port: 5001 } };
     expect([channelNow('audio', 'send'), channelNow('audio', 'receive')]).toMatchObject([audio, audio]);
-    await player.play(goodbye);
+    await player.play(teardown);
     expect(await event('ended')).toMatchObject({ by: 'remote' });
     expect(counted).toEqual([]);
   }
@@ -164,11 +164,11 @@ test.each([
     `proceeding-tunnelled connect-fast ?terminalCapabilitySetAck ?masterSlaveDeterminationAck ${ROUND_TRIP}`,
     'release-tunnelled',
   ],
-])('outgoing call: %s', async (_name, procedures, script, goodbye) => {
+])('outgoing call: %s', async (_name, procedures, script, teardown) => {
   const { player, terminal, expectCall } = await meet({ procedures });
   const watched = dial(terminal, 'room', { host: PEER, port: 1720 }, MEDIA);
   await player.play(`?setup ${script}`);
-  await expectCall(watched, goodbye);
+  await expectCall(watched, teardown);
 });
 
 test("outgoing call: through the peer's gatekeeper", async () => {
@@ -185,9 +185,9 @@ test.each([
   ['slow start', `setup ?connect ${SEPARATE}`, 'end-session ?endSessionCommand ?releaseComplete'],
   ['tunnelled', `setup-tunnelled ?connect facility-tcs-msd ${IN_TUNNEL}`, 'release-tunnelled'],
   ['fast connect', `setup-fast ?connect ${ACKED} facility-acks ${ROUND_TRIP}`, 'release-tunnelled'],
-])('incoming call: %s', async (_name, script, goodbye) => {
-  const events: CallEvent[] = [];
-  const incoming = Promise.withResolvers<IncomingCall>();
+])('incoming call: %s', async (_name, script, teardown) => {
+  const events: H323CallEvent[] = [];
+  const incoming = Promise.withResolvers<H323IncomingCall>();
   const { player, terminal, expectCall } = await meet({
     onCall(call) {
       call.listen((event) => events.push(event));
@@ -200,5 +200,5 @@ test.each([
   await player.play(script);
   const call = await incoming.promise;
   expect([call.from, call.id]).toEqual([[{ kind: 'name', text: 'room' }], '1d'.repeat(16)]);
-  await expectCall(watch(call, events), goodbye);
+  await expectCall(watch(call, events), teardown);
 });

@@ -10,21 +10,21 @@ import { endpointTypeOf, toTransport } from '../../node/h323/addresses.ts';
 import { readSignal } from '../../node/h323/signal.ts';
 import { H323UserInformation } from '../../node/wire/h323/h225.ts';
 import { H225_PROTOCOL as protocolIdentifier } from '../../node/wire/h323/h225-common.ts';
-import { Signer } from '../../node/wire/h323/h235-auth.ts';
+import { H235Signer } from '../../node/wire/h323/h235-auth.ts';
 import { encodeQ931, Q931_TYPE } from '../../node/wire/h323/q931.ts';
 import type { RasBody } from '../../node/wire/h323/ras.ts';
 import { encodeTpkt } from '../../node/wire/h323/tpkt.ts';
 import { encodePer } from '../../node/wire/per/codec.ts';
-import { BARRED_PORT, guid, HOST, RAS_PORT, RasLab } from '../support/ras-lab.ts';
+import { DISALLOWED_PORT, guid, HOST, RAS_PORT, RasHarness } from '../support/ras-lab.ts';
 
-let lab: RasLab;
+let lab: RasHarness;
 beforeEach(() => {
-  lab = new RasLab();
+  lab = new RasHarness();
 });
 
 const auth = { user: 'ann', password: 'sésame' };
 const at = (port: number) => toTransport({ host: HOST, port });
-const saying = (text: string) => ({ detail: expect.stringContaining(text) });
+const withDetail = (text: string) => ({ detail: expect.stringContaining(text) });
 const opening = () => ({ requestSeqNum: lab.last('registrationRequest').requestSeqNum, protocolIdentifier });
 const confirm = (more: Partial<RasBody<'registrationConfirm'>> = {}) => ({
   registrationConfirm: { ...opening(), callSignalAddress: [], endpointIdentifier: 'e', ...more },
@@ -35,7 +35,7 @@ describe('a registration', () => {
     const { hear } = await lab.terminal('ann', { timeToLiveS: 2 ** 32 });
     for (const terms of [{ timeToLive: 4 }, {}]) {
       await hear(confirm(terms));
-      await lab.clock.turn(3_000);
+      await lab.clock.advance(3_000);
     }
     expect(lab.all('registrationRequest')).toHaveLength(3);
   });
@@ -47,7 +47,7 @@ describe('a registration', () => {
       { request: 'GRQ', responseMs: 2 },
       { kind: 'registered', responseMs: 4 },
     ]);
-    await lab.clock.turn(100_000);
+    await lab.clock.advance(100_000);
     expect(lab.all('registrationRequest').map(({ keepAlive }) => keepAlive)).toEqual([false, true, true]);
     client.unregister();
     await lab.settle();
@@ -62,7 +62,7 @@ describe('a registration', () => {
     await first.close();
     const second = await lab.gatekeeper();
     expect((await bob.call('room')).told).toMatchObject([{ address: { port: 1720 } }]);
-    await lab.clock.turn(46_000);
+    await lab.clock.advance(46_000);
     expect(ann.events.map(({ kind }) => kind)).toEqual(['registered', 'registered']);
     expect([second.gauges().registrations, ...lab.counts]).toEqual([2, 'registration-lost', 'registration-lost']);
   });
@@ -71,7 +71,7 @@ describe('a registration', () => {
     const { client, hear } = await lab.terminal('ann');
     const again = { unregistrationRequest: { requestSeqNum: 1, callSignalAddress: [], reason: { reregistrationRequired: null } } };
     await hear(confirm());
-    await lab.clock.turn(5_000);
+    await lab.clock.advance(5_000);
     await hear(again);
     await hear(confirm());
     expect([client.state(), lab.counts]).toEqual(['registered', ['registration-lost']]);
@@ -87,7 +87,7 @@ describe('a registration', () => {
     await hear(confirm());
     client.refresh();
     for (let count = 0; count < times; count++) await hear({ registrationReject: { ...opening(), rejectReason: { [reason]: null } } });
-    expect(events.at(-1)).toMatchObject({ kind: 'failed', isPassing: true, ...saying(reason) });
+    expect(events.at(-1)).toMatchObject({ kind: 'failed', isTransient: true, ...withDetail(reason) });
   });
 
   it('ends after the responses for its last call, and reports a missing one', async () => {
@@ -98,7 +98,7 @@ describe('a registration', () => {
     admission.requestBandwidth(64_000);
     admission.disengage();
     client.unregister();
-    await lab.clock.turn(1_500);
+    await lab.clock.advance(1_500);
     expect(client.state()).toBe('unregistering');
     client.close();
     expect(events.slice(-3)).toMatchObject([{ request: 'BRQ' }, { request: 'URQ' }, { request: 'DRQ', responseMs: null }]);
@@ -107,9 +107,9 @@ describe('a registration', () => {
   it('is attempted three times, fails together with a waiting call, and can be retried', async () => {
     const { client, events, call } = await lab.terminal('ann');
     const { told } = await call('room');
-    await lab.clock.turn(3_000);
+    await lab.clock.advance(3_000);
     expect(lab.all('registrationRequest')).toEqual(Array(3).fill(lab.last('registrationRequest')));
-    expect([...events, ...told]).toMatchObject([{ cause: 'timeout', isPassing: true, responseMs: 3_000 }, saying('RRQ')]);
+    expect([...events, ...told]).toMatchObject([{ cause: 'timeout', isPassing: true, responseMs: 3_000 }, withDetail('RRQ')]);
     await lab.gatekeeper();
     client.refresh();
     await lab.settle();
@@ -121,7 +121,7 @@ describe('a registration', () => {
     const seen = [];
     for (let round = 0; round < 3; round++) {
       await hear({ requestInProgress: { requestSeqNum: opening().requestSeqNum, delay: 60_000 } });
-      await lab.clock.turn(50_000);
+      await lab.clock.advance(50_000);
       seen.push(`${client.state()} ${lab.all('registrationRequest').length}`);
     }
     expect(seen).toEqual(['registering 1', 'registering 1', 'failed 3']);
@@ -129,29 +129,29 @@ describe('a registration', () => {
 
   it('ignores and counts unrelated messages', async () => {
     const { client, events, hear } = await lab.terminal('ann');
-    lab.carry(Uint8Array.of(0x10), RAS_PORT, client.link.port);
+    lab.deliver(Uint8Array.of(0x10), RAS_PORT, client.link.port);
     await hear(confirm({ requestSeqNum: 7 }));
     await hear({ disengageConfirm: { requestSeqNum: opening().requestSeqNum } });
     await hear(confirm(), null, 1718);
     expect(lab.counts).toEqual(['malformed', 'stray-response', 'stray-response', 'wrong-sender']);
-    await lab.clock.turn(3_000);
-    expect(events).toMatchObject([saying('came from 127.0.0.1:1718')]);
+    await lab.clock.advance(3_000);
+    expect(events).toMatchObject([withDetail('came from 127.0.0.1:1718')]);
   });
 
   it('runs discovery when required, and rejects an address outside the targets', async () => {
     const { events, hear } = await lab.terminal('ann');
     await hear({ registrationReject: { ...opening(), rejectReason: { discoveryRequired: null } } });
     const { requestSeqNum } = lab.last('gatekeeperRequest');
-    await hear({ gatekeeperConfirm: { requestSeqNum, protocolIdentifier, rasAddress: at(BARRED_PORT) } });
-    expect(events.at(-1)).toMatchObject({ cause: 'redirect-refused', isPassing: false });
+    await hear({ gatekeeperConfirm: { requestSeqNum, protocolIdentifier, rasAddress: at(DISALLOWED_PORT) } });
+    expect(events.at(-1)).toMatchObject({ cause: 'redirect-refused', isTransient: false });
   });
 
   it("is rejected for a duplicate alias, another host's address, and a full zone", async () => {
     await lab.gatekeeper({ registrationsMax: 1 });
     await lab.terminal('ann');
-    expect((await lab.terminal('ann')).events).toMatchObject([saying('duplicateAlias')]);
-    expect((await lab.terminal('bob', {}, { host: '127.0.0.2', port: 1 })).events).toMatchObject([saying('invalidCallSignalAddress')]);
-    expect((await lab.terminal('bob')).events).toMatchObject([{ cause: 'unavailable', isPassing: true }]);
+    expect((await lab.terminal('ann')).events).toMatchObject([withDetail('duplicateAlias')]);
+    expect((await lab.terminal('bob', {}, { host: '127.0.0.2', port: 1 })).events).toMatchObject([withDetail('invalidCallSignalAddress')]);
+    expect((await lab.terminal('bob')).events).toMatchObject([{ cause: 'unavailable', isTransient: true }]);
   });
 
   it('expires with its calls when renewals are lost', async () => {
@@ -159,8 +159,8 @@ describe('a registration', () => {
     const { events, call } = await lab.terminal('ann', { timeToLiveS: 2 });
     const { told } = await call('room');
     lab.isLost = (message) => message.registrationRequest !== undefined;
-    await lab.clock.turn(4_000);
-    expect([events.at(-1), { detail: told[1] }]).toMatchObject([saying('ttlExpired'), saying('ttlExpired')]);
+    await lab.clock.advance(4_000);
+    expect([events.at(-1), { detail: told[1] }]).toMatchObject([withDetail('ttlExpired'), withDetail('ttlExpired')]);
     expect(lab.names().at(-1)).toBe('unregistrationConfirm');
     expect(gatekeeper.gauges()).toEqual({ registrations: 0, calls: 0, bitsPerSecond: 0 });
   });
@@ -201,7 +201,7 @@ describe('an admission', () => {
     await lab.gatekeeper({ bitsPerSecondMax: 1_000_000 });
     const { call } = await lab.terminal('ann');
     const [first, second, third] = [await call('room'), await call('room'), await call('room')];
-    expect(third.told).toMatchObject([saying('requestDenied')]);
+    expect(third.told).toMatchObject([withDetail('requestDenied')]);
     second.admission.requestBandwidth(400_000);
     await lab.settle();
     first.admission.disengage();
@@ -211,14 +211,14 @@ describe('an admission', () => {
   });
 
   it('is released if it arrives too late or points outside the targets', async () => {
-    const gatekeeper = await lab.gatekeeper({ bridgePort: BARRED_PORT });
+    const gatekeeper = await lab.gatekeeper({ bridgePort: DISALLOWED_PORT });
     const { call } = await lab.terminal('ann');
     expect((await call('room')).told).toMatchObject([{ cause: 'redirect-refused' }]);
     lab.isLost = (message) => message.admissionConfirm !== undefined;
     const late = await call('ann');
     late.admission.disengage();
     lab.isLost = () => false;
-    await lab.clock.turn(1_000);
+    await lab.clock.advance(1_000);
     expect([late.told, gatekeeper.gauges().calls]).toEqual([[], 0]);
   });
 
@@ -236,10 +236,10 @@ describe('an admission', () => {
   it('stays valid while IRRs report it', async () => {
     const gatekeeper = await lab.gatekeeper();
     await (await lab.terminal('ann', { timeToLiveS: 600 })).call('room');
-    await lab.clock.turn(500_000);
+    await lab.clock.advance(500_000);
     expect([lab.all('infoRequestResponse').length, gatekeeper.gauges().calls]).toEqual([4, 1]);
     lab.isLost = (message) => message.infoRequestResponse !== undefined;
-    await lab.clock.turn(420_000);
+    await lab.clock.advance(420_000);
     expect(gatekeeper.gauges()).toMatchObject({ registrations: 1, calls: 0 });
   });
 
@@ -260,7 +260,7 @@ describe('an admission', () => {
     const { told } = await call('room');
     await hear({ infoRequest: { requestSeqNum: 1, callReferenceValue: 0, callIdentifier: { guid: guid(0) } } });
     await hear({ infoRequest: { requestSeqNum: 2, callReferenceValue: 77 } });
-    await hear({ infoRequest: { requestSeqNum: 3, callReferenceValue: 0, replyAddress: at(BARRED_PORT) } });
+    await hear({ infoRequest: { requestSeqNum: 3, callReferenceValue: 0, replyAddress: at(DISALLOWED_PORT) } });
     expect(lab.all('infoRequestResponse')).toMatchObject([{ perCallInfo: [{ bandWidth: 7_680 }] }, { irrStatus: { invalidCall: null } }]);
     const names = { requestSeqNum: 4, endpointIdentifier: 'e', conferenceID: guid(1), callReferenceValue: 1 };
     await hear({ bandwidthRequest: { ...names, bandWidth: 1_280 } });
@@ -295,27 +295,27 @@ describe('a password', () => {
     ['securityWrongSyncTime', { auth }, 3_600_000],
   ])('is rejected with %s', async (reason, init, skewMs) => {
     await lab.gatekeeper({ password: auth.password, wallMs: () => lab.wallMs() + skewMs });
-    expect((await lab.terminal('ann', init)).events).toMatchObject([{ cause: 'auth-rejected', isPassing: false, ...saying(reason) }]);
+    expect((await lab.terminal('ann', init)).events).toMatchObject([{ cause: 'auth-rejected', isTransient: false, ...withDetail(reason) }]);
   });
 
   it('distinguishes a retransmission from a replay', async () => {
     await lab.gatekeeper(auth);
     lab.isLost = () => lab.packets.length === 2;
     const { client } = await lab.terminal('ann', { auth });
-    lab.carry(lab.packets[0]?.bytes as Uint8Array, client.link.port, RAS_PORT);
-    await lab.clock.turn(1_000);
+    lab.deliver(lab.packets[0]?.bytes as Uint8Array, client.link.port, RAS_PORT);
+    await lab.clock.advance(1_000);
     expect([...lab.gatekeeperCounts, client.state()]).toEqual(['RRQ', 'RRQ', 'securityReplay', 'RRQ', 'registered']);
   });
 
   it('rejects a confirmation signed with a different password', async () => {
     const { events, hear } = await lab.terminal('ann', { auth });
-    await hear(confirm(), new Signer({ password: 'other', senderId: 'x', wallMs: lab.wallMs }));
-    await lab.clock.turn(3_000);
+    await hear(confirm(), new H235Signer({ password: 'other', senderId: 'x', wallMs: lab.wallMs }));
+    await lab.clock.advance(3_000);
     expect([lab.counts[0], ...events]).toMatchObject(['forged', { cause: 'auth-rejected' }]);
   });
 });
 
-function setupOf(call: number, signer: Signer | null): Uint8Array {
+function setupOf(call: number, signer: H235Signer | null): Uint8Array {
   const setup = {
     protocolIdentifier,
     sourceInfo: endpointTypeOf('terminal', 'lab'),

@@ -3,44 +3,45 @@
 
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fromTransport, parseAlias, toTransport } from '../../node/h323/addresses.ts';
-import type { IncomingCall } from '../../node/h323/types.ts';
+import type { H323IncomingCall } from '../../node/h323/types.ts';
 import type { Facility, H323MessageBody } from '../../node/wire/h323/h225.ts';
 import { H225_PROTOCOL as protocolIdentifier } from '../../node/wire/h323/h225-common.ts';
 import { Q931_TYPE } from '../../node/wire/h323/q931.ts';
 import { TRANSFER } from '../../node/wire/h323/q931-elements.ts';
 import { encodeRas } from '../../node/wire/h323/ras-messages.ts';
 import { startGatekeeper } from '../../tools/target/h323/gatekeeper/gatekeeper.ts';
-import { CALLEE, CALLER, mediaAt, StackLab, UNINVITED, type Watched } from '../support/h323-stack-lab.ts';
-import { HOST, RAS_PORT, RasLab } from '../support/ras-lab.ts';
+import { CALLEE, CALLER, DISALLOWED_ADDRESS, H323StackHarness, mediaAt, type ObservedCall } from '../support/h323-stack-lab.ts';
+import { HOST, RAS_PORT, RasHarness } from '../support/ras-lab.ts';
 
-let lab: StackLab;
+let lab: H323StackHarness;
 beforeEach(() => {
-  lab = new StackLab();
+  lab = new H323StackHarness();
 });
 afterEach(() => lab.close());
 
-const taken = () => lab.incoming[0] as Watched<IncomingCall>;
-const storyOf = ({ events }: Watched) => events.map(({ kind }) => kind).filter((kind) => kind !== 'channels' && kind !== 'response');
-const channelsOf = ({ call }: Watched) =>
+const taken = () => lab.incoming[0] as ObservedCall<H323IncomingCall>;
+const eventKindsOf = ({ events }: ObservedCall) =>
+  events.map(({ kind }) => kind).filter((kind) => kind !== 'channels' && kind !== 'response');
+const channelsOf = ({ call }: ObservedCall) =>
   call
     .channels()
     .map(({ kind, direction }) => `${kind} ${direction}`)
     .sort();
 const answered = (request: string, refusal: string | null = null) => expect.objectContaining({ request, refusal });
 const hex = (text: string) => Buffer.from(text, 'hex');
-const said = (type: number, h323MessageBody: H323MessageBody) => ({ type, pdu: { h323MessageBody } });
+const messageOf = (type: number, h323MessageBody: H323MessageBody) => ({ type, pdu: { h323MessageBody } });
 const facility = (fields: Omit<Facility, 'protocolIdentifier'>) =>
-  said(Q931_TYPE.facility, { facility: { protocolIdentifier, ...fields } });
+  messageOf(Q931_TYPE.facility, { facility: { protocolIdentifier, ...fields } });
 const forwardTo = (to: typeof CALLEE) => facility({ reason: { callForwarded: null }, alternativeAddress: toTransport(to) });
 const ALL_CHANNELS = ['audio receive', 'audio send', 'video receive', 'video send'];
 
 /** Asserts that both sides have their channels, H.245 works, and no pending timer ends the call. */
-async function expectWorking(out: Watched): Promise<void> {
-  await lab.clock.turn(200_000);
+async function expectWorking(out: ObservedCall): Promise<void> {
+  await lab.clock.advance(200_000);
   for (const side of [out, taken()]) side.call.roundTrip();
-  await lab.clock.turn(100);
+  await lab.clock.advance(100);
   for (const side of [out, taken()]) {
-    expect(storyOf(side).slice(-2)).toEqual(['connected', 'opened']);
+    expect(eventKindsOf(side).slice(-2)).toEqual(['connected', 'opened']);
     expect(channelsOf(side)).toEqual(ALL_CHANNELS);
     expect(side.events).toContainEqual(answered('round-trip'));
   }
@@ -54,26 +55,26 @@ describe('procedures', () => {
     async (caller, callee) => {
       await lab.callee(callee, (call) => call.ring());
       const out = await lab.call(caller);
-      await lab.clock.turn(60_000);
+      await lab.clock.advance(60_000);
       taken().call.answer();
       await expectWorking(out);
       out.call.sendInput('1');
       out.call.hangUp();
-      await lab.clock.turn(10);
-      expect(storyOf(out)).toEqual(['proceeding', 'alerting', 'connected', 'opened', 'ended']);
+      await lab.clock.advance(10);
+      expect(eventKindsOf(out)).toEqual(['proceeding', 'alerting', 'connected', 'opened', 'ended']);
       expect(taken().events.slice(-2)).toMatchObject([{ digits: '1' }, { kind: 'ended', by: 'remote' }]);
-      expect(lab.tcp.dialled).toHaveLength(caller.includes('tunnel') && callee.includes('tunnel') ? 1 : 2);
+      expect(lab.tcp.dialed).toHaveLength(caller.includes('tunnel') && callee.includes('tunnel') ? 1 : 2);
       expect([...lab.counts, ...lab.tcp.pipes]).toEqual([]);
     },
   );
 
   it('send the same messages as real peers, in the same order, with one write per turn', async () => {
-    lab.hasPictures = false;
+    lab.hasVideo = false;
     await lab.callee('fast tunnel');
     const transcripts: Record<string, string[]> = {};
     for (const words of ['slow', 'slow tunnel', 'fast tunnel early']) {
       (await lab.call(words)).call.hangUp();
-      await lab.clock.turn(10);
+      await lab.clock.advance(10);
       transcripts[words] = lab.transcript();
       lab.tcp.writes.length = 0;
     }
@@ -117,12 +118,12 @@ describe('procedures', () => {
     await lab.callee('early', (call) => call.ring());
     const out = await lab.call('early');
     taken().call.reject(cause);
-    await lab.clock.turn(10);
+    await lab.clock.advance(10);
     expect(out.events.at(-1)).toMatchObject({ kind: 'failed', cause, side: 'target' });
   });
 
   it('end a call without a common codec', async () => {
-    lab.hasPictures = false;
+    lab.hasVideo = false;
     await lab.callee('fast tunnel', (call) => {
       call.accept(mediaAt(CALLEE.host, false, 'G722'));
       call.answer();
@@ -133,12 +134,12 @@ describe('procedures', () => {
   it.each([0, 1, 2, 3, 4, 5])('let a caller hang up after %i steps, and report it once, asynchronously', async (steps) => {
     await lab.callee('slow');
     const out = lab.place(await lab.terminal(CALLER, 'early'));
-    await lab.clock.turn(steps);
+    await lab.clock.advance(steps);
     const toldCount = out.events.length;
     out.call.hangUp();
     out.call.hangUp();
     expect(out.events).toHaveLength(toldCount);
-    await lab.clock.turn(10);
+    await lab.clock.advance(10);
     expect(out.events.slice(toldCount)).toMatchObject([steps < 3 ? { cause: 'cancelled' } : { by: 'local' }]);
   });
 
@@ -149,11 +150,11 @@ describe('procedures', () => {
     await lab.callee('slow');
     const terminal = await lab.terminal(CALLER, 'slow');
     const out = lab.place(terminal);
-    await lab.clock.turn(100);
+    await lab.clock.advance(100);
     out.events.length = 0;
     lab.tcp.writes.length = 0;
     terminal[verb]();
-    await lab.clock.turn(10);
+    await lab.clock.advance(10);
     expect(out.events).toMatchObject(told);
     expect(lab.tcp.writes).toEqual([]);
     expect(taken().events.at(-1)).toMatchObject({ by: 'transport' });
@@ -162,7 +163,7 @@ describe('procedures', () => {
 
 describe('a peer that behaves differently', () => {
   it('sends three-byte segments, and gives the number only in Q.931', async () => {
-    lab.tcp.pieceBytes = 3;
+    lab.tcp.chunkBytes = 3;
     lab.edit((pdu) => delete pdu.h323MessageBody.setup?.destinationAddress);
     await lab.callee('fast');
     await expectWorking(await lab.call('fast early'));
@@ -197,7 +198,7 @@ describe('a peer that behaves differently', () => {
     );
     await lab.callee('tunnel');
     await expectWorking(await lab.call('tunnel'));
-    expect(lab.tcp.dialled).toHaveLength(1);
+    expect(lab.tcp.dialed).toHaveLength(1);
   });
 
   it.each(['callProceeding', 'progress', 'facility', 'information'] as const)('accepts fast connect in %s', async (kind) => {
@@ -212,14 +213,14 @@ describe('a peer that behaves differently', () => {
     });
     await lab.callee('fast tunnel early', (call) => call.ring());
     const out = await lab.call('fast tunnel');
-    expect([storyOf(out), channelsOf(out)]).toEqual([['proceeding'], ALL_CHANNELS]);
+    expect([eventKindsOf(out), channelsOf(out)]).toEqual([['proceeding'], ALL_CHANNELS]);
   });
 
   it('expects digits before it answers, without having started H.245', async () => {
     lab.edit((pdu) => pdu.h323MessageBody.alerting && delete pdu.h245Control);
     await lab.callee('fast tunnel early', (call) => call.ring());
     (await lab.call('fast tunnel')).call.sendInput('7');
-    await lab.clock.turn(10);
+    await lab.clock.advance(10);
     expect(taken().events).toContainEqual({ kind: 'input', digits: '7' });
   });
 
@@ -244,7 +245,7 @@ describe('a peer that behaves differently', () => {
 
   it('is a gateway that distinguishes speech from data by the bearer capability', async () => {
     await lab.callee('slow');
-    for (lab.hasPictures of [false, true]) await lab.call('slow');
+    for (lab.hasVideo of [false, true]) await lab.call('slow');
     expect(lab.sentByCaller().flatMap(({ bearerCapability }) => bearerCapability ?? [])).toMatchObject([
       { transfer: TRANSFER.speech, channelCount: 1 },
       { transfer: TRANSFER.unrestrictedDigital, channelCount: 2 },
@@ -252,7 +253,7 @@ describe('a peer that behaves differently', () => {
   });
 
   it('is a gatekeeper whose tokens the Setup must carry, unless they do not fit', async () => {
-    const ras = new RasLab();
+    const ras = new RasHarness();
     lab.init = { network: ras.network, host: HOST };
     await lab.callee('slow');
     const terminal = await lab.terminal(CALLER, 'slow', { listenPort: CALLEE.port });
@@ -279,9 +280,9 @@ describe('a peer that behaves differently', () => {
         destCallSignalAddress: toTransport(CALLEE),
         tokens,
       };
-      ras.carry(encodeRas({ admissionConfirm }, null), RAS_PORT, ras.last('registrationRequest').rasAddress[0]!.ipAddress!.port);
+      ras.deliver(encodeRas({ admissionConfirm }, null), RAS_PORT, ras.last('registrationRequest').rasAddress[0]!.ipAddress!.port);
       await ras.settle();
-      await lab.clock.turn(100);
+      await lab.clock.advance(100);
     }
     expect(lab.sentByCaller().map(({ pdu }) => pdu?.h323MessageBody.setup?.tokens)).toEqual([token, undefined]);
   });
@@ -290,7 +291,7 @@ describe('a peer that behaves differently', () => {
     lab.edit((pdu) => delete pdu.h323MessageBody.connect?.h245Address);
     await lab.callee('slow');
     await expectWorking(await lab.call('slow'));
-    expect(lab.tcp.dialled[1]?.host).toBe(CALLER);
+    expect(lab.tcp.dialed[1]?.host).toBe(CALLER);
   });
 
   it.each([
@@ -301,7 +302,7 @@ describe('a peer that behaves differently', () => {
     await lab.callee(words);
     await lab.call(words);
     taken().call.roundTrip();
-    await lab.clock.turn(60_000);
+    await lab.clock.advance(60_000);
     expect(taken().events.at(-1)).toMatchObject(last);
   });
 
@@ -323,20 +324,20 @@ describe('a peer that behaves differently', () => {
     ['192.0.2.0', 1],
     ['192.0.2.9', 2],
   ])('requests H.245 from %s at the same time as we do: the lower address connects', async (host, dialCount) => {
-    await lab.script([said(Q931_TYPE.connect, { empty: null })]);
+    await lab.script([messageOf(Q931_TYPE.connect, { empty: null })]);
     const out = await lab.call('slow');
-    lab.say(facility({ reason: { startH245: null }, h245Address: toTransport({ host, port: 1 }) }));
-    await lab.clock.turn(10);
-    expect(lab.tcp.dialled).toHaveLength(dialCount);
+    lab.sendFromCallee(facility({ reason: { startH245: null }, h245Address: toTransport({ host, port: 1 }) }));
+    await lab.clock.advance(10);
+    expect(lab.tcp.dialed).toHaveLength(dialCount);
     out.call.hangUp();
   });
 
   it('stops tunneling in the middle of a call', async () => {
     await lab.callee('tunnel');
     const out = await lab.call('tunnel');
-    lab.say(facility({ reason: { startH245: null } }));
+    lab.sendFromCallee(facility({ reason: { startH245: null } }));
     await expectWorking(out);
-    expect(lab.tcp.dialled).toHaveLength(2);
+    expect(lab.tcp.dialed).toHaveLength(2);
   });
 
   it('tunnels more requests than one response message can hold', async () => {
@@ -344,8 +345,8 @@ describe('a peer that behaves differently', () => {
     const out = await lab.call('tunnel');
     // sendTerminalCapabilitySet, 200 times in a row.
     const h245Control = new Array(6).fill(hex('4480'.repeat(200)));
-    lab.say({ type: Q931_TYPE.facility, pdu: { h323MessageBody: { empty: null }, h245Tunnelling: true, h245Control } });
-    await lab.clock.turn(10);
+    lab.sendFromCallee({ type: Q931_TYPE.facility, pdu: { h323MessageBody: { empty: null }, h245Tunnelling: true, h245Control } });
+    await lab.clock.advance(10);
     expect(lab.sentByCaller().length).toBeGreaterThan(3);
     expect(lab.sentByCaller().flatMap(({ pdu }) => pdu?.h245Control ?? [])).toHaveLength(1024);
     out.call.hangUp();
@@ -381,14 +382,14 @@ describe('a misbehaving peer', () => {
     ['a release with invalid PER', [{ type: Q931_TYPE.releaseComplete, userUser: hex('25ff'), cause: { value: 17, location: 0 } }], 'busy'],
     [
       'only a release reason',
-      [said(Q931_TYPE.releaseComplete, { releaseComplete: { protocolIdentifier, reason: { securityDenied: null } } })],
+      [messageOf(Q931_TYPE.releaseComplete, { releaseComplete: { protocolIdentifier, reason: { securityDenied: null } } })],
       'auth-rejected',
     ],
     [
       'congestion reported as noBandwidth',
       [
         {
-          ...said(Q931_TYPE.releaseComplete, { releaseComplete: { protocolIdentifier, reason: { noBandwidth: null } } }),
+          ...messageOf(Q931_TYPE.releaseComplete, { releaseComplete: { protocolIdentifier, reason: { noBandwidth: null } } }),
           cause: { value: 42, location: 0 },
         },
       ],
@@ -397,24 +398,24 @@ describe('a misbehaving peer', () => {
     ['a Status in the null state', [{ type: Q931_TYPE.status, callState: 0 }], 'protocol'],
     ['a flood', Array.from({ length: 600 }, () => ({ type: Q931_TYPE.statusInquiry })), 'flood'],
     ['its own address', [forwardTo(CALLEE)], 'redirect-limit'],
-    ['an address outside the targets', [forwardTo(UNINVITED)], 'redirect-refused'],
+    ['an address outside the targets', [forwardTo(DISALLOWED_ADDRESS)], 'redirect-refused'],
     [
       'an H.245 address outside the targets',
-      [facility({ reason: { startH245: null }, h245Address: toTransport(UNINVITED) })],
+      [facility({ reason: { startH245: null }, h245Address: toTransport(DISALLOWED_ADDRESS) })],
       'redirect-refused',
     ],
   ] as const)('responds with %s', async (_, answer, cause) => {
     await lab.script(answer);
     const out = await lab.call('fast tunnel');
-    await lab.clock.turn(200_000);
+    await lab.clock.advance(200_000);
     expect(out.events.at(-1)).toMatchObject({ kind: 'failed', cause, side: 'target' });
-    expect(lab.tcp.dialled).not.toContainEqual(UNINVITED);
+    expect(lab.tcp.dialed).not.toContainEqual(DISALLOWED_ADDRESS);
   });
 
   it.each(garbage)('calls with %s', async (_, bytes) => {
     await lab.callee('slow');
-    lab.knock(bytes);
-    await lab.clock.turn(6000);
+    lab.sendRaw(bytes);
+    await lab.clock.advance(6000);
     expect([...lab.incoming, ...lab.tcp.pipes]).toEqual([]);
   });
 
@@ -425,7 +426,7 @@ describe('a misbehaving peer', () => {
     calls.push(await lab.call('slow'));
     lab.tcp.silent.add(CALLEE.host);
     calls.push(await lab.call('slow'));
-    await lab.clock.turn(6000);
+    await lab.clock.advance(6000);
     expect(calls.flatMap(({ events }) => events)).toMatchObject(
       ['connect-refused', 'stuck', 'connect-timeout'].map((cause) => ({ cause })),
     );
@@ -434,7 +435,7 @@ describe('a misbehaving peer', () => {
   it("is a third party that connects to a call's H.245 port first", async () => {
     lab.edit(({ h323MessageBody: { connect } }) => {
       const to = fromTransport(connect?.h245Address);
-      const pipe = to && lab.tcp.at(UNINVITED.host).connect(to, { onOpen() {}, onBytes() {}, onEnd: (): void => pipe?.destroy() });
+      const pipe = to && lab.tcp.at(DISALLOWED_ADDRESS.host).connect(to, { onOpen() {}, onBytes() {}, onEnd: (): void => pipe?.destroy() });
     });
     await lab.callee('slow');
     await expectWorking(await lab.call('slow'));
@@ -445,7 +446,7 @@ describe('a misbehaving peer', () => {
     lab.edit((pdu) => delete pdu.h245Control);
     await lab.callee('tunnel');
     await lab.call('tunnel');
-    await lab.clock.turn(60_000);
+    await lab.clock.advance(60_000);
     expect(taken().events.at(-1)).toMatchObject({ kind: 'ended', by: expect.stringMatching(/-timeout$/) });
   });
 
@@ -456,16 +457,16 @@ describe('a misbehaving peer', () => {
   });
 
   it('exceeds the call and connection limits', async () => {
-    lab.init = { limits: { calls: 1, strangers: 2 } };
+    lab.init = { limits: { calls: 1, unidentifiedConnections: 2 } };
     const callee = await lab.callee('tunnel');
     await lab.call('tunnel');
     const own = lab.place(callee);
     expect((await lab.call('tunnel')).events).toMatchObject([{ cause: 'unavailable', side: 'target' }]);
     expect(own.events).toMatchObject([{ cause: 'overload', side: 'generator' }]);
-    for (let count = 0; count < 5; count++) lab.knock(hex('03'));
-    await lab.clock.turn(10);
+    for (let count = 0; count < 5; count++) lab.sendRaw(hex('03'));
+    await lab.clock.advance(10);
     expect(lab.stacks[0]?.gauges()).toEqual({ terminals: 1, calls: 1, connections: 3 });
-    await lab.clock.turn(6000);
+    await lab.clock.advance(6000);
   });
 });
 
@@ -479,7 +480,7 @@ it('parses addresses and aliases', () => {
 describe('on real sockets', () => {
   const host = '127.0.0.1';
   /** The clock advances slowly, so that no timer expires on a slow machine. */
-  const until = (check: () => void) => vi.waitFor(() => lab.clock.turn(0.1).then(check), { interval: 2, timeout: 20_000 });
+  const until = (check: () => void) => vi.waitFor(() => lab.clock.advance(0.1).then(check), { interval: 2, timeout: 20_000 });
 
   it.each([
     { words: 'slow', isRouted: false, bitsPerSecondMax: null, refusal: null },

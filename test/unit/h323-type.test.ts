@@ -2,19 +2,19 @@
 
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import type { MachineFacts } from '../../node/endpoints/endpoint.ts';
-import { agreedOf } from '../../node/endpoints/h323/channels.ts';
-import { streamsOf } from '../../node/endpoints/h323/compile.ts';
+import type { ValidationEnvironment } from '../../node/endpoints/endpoint.ts';
+import { streamsForChannels } from '../../node/endpoints/h323/channels.ts';
+import { h323StreamsOf } from '../../node/endpoints/h323/compile.ts';
 import { parseCallee } from '../../node/endpoints/h323/dialling.ts';
 import { endpointType } from '../../node/endpoints/h323/index.ts';
-import { optionsShape, pictureShape } from '../../node/endpoints/h323/options.ts';
-import type { Channel } from '../../node/h323/control/types.ts';
+import { h323VideoSchema, optionsSchema } from '../../node/endpoints/h323/options.ts';
+import type { LogicalChannel } from '../../node/h323/control/types.ts';
 import { scriptBitsPerSecond } from '../../node/media/packet-script.ts';
-import { scriptChoice } from '../../node/media/stream-scripts.ts';
+import { createScriptSelector } from '../../node/media/stream-scripts.ts';
 import { NO_FILES } from '../../scenarios/endpoint-kind.ts';
 import { needs } from '../support/parts.ts';
 
-const optionsOf = (over: object = {}) => optionsShape.parse({ server: 'h323:127.0.0.1', call: '1', ...over });
+const optionsOf = (over: object = {}) => optionsSchema.parse({ server: 'h323:127.0.0.1', call: '1', ...over });
 
 it.each([
   ['8000', 'digits 8000', null],
@@ -46,7 +46,7 @@ it.each([
   ['bandwidth', { bandwidth: 768 }],
   ['media.audio.packetTime', { media: { audio: { codec: 'G7221', packetTime: '30ms' } } }],
 ])('reports an invalid %s before the run', (key, over) => {
-  expect(endpointType.check?.(optionsOf(over), {} as MachineFacts)).toMatchObject([{ key }]);
+  expect(endpointType.check?.(optionsOf(over), {} as ValidationEnvironment)).toMatchObject([{ key }]);
 });
 
 it.each([
@@ -62,10 +62,15 @@ it('reports its socket count to the planner, and warns that bandwidth does not l
   const waiting = { call: undefined, register: {}, bandwidth: '128k', media: { video: 'video-150k' } };
   const all = [{}, { tunnelling: false }, waiting].map(optionsOf);
   expect(all.map((options) => endpointType.connections?.(options).each)).toEqual([1, 2, 7]);
-  expect(all.map((options) => endpointType.remarks?.(options, {}, NO_FILES).length)).toEqual([0, 0, 1]);
+  expect(all.map((options) => endpointType.warnings?.(options, {}, NO_FILES).length)).toEqual([0, 0, 1]);
 });
 
-const channel = (kind: Channel['kind'], direction: Channel['direction'], name: string, payloadType: number): Channel => ({
+const channel = (
+  kind: LogicalChannel['kind'],
+  direction: LogicalChannel['direction'],
+  name: string,
+  payloadType: number,
+): LogicalChannel => ({
   kind,
   direction,
   codec: { name, clockRateHz: 8000 },
@@ -80,37 +85,37 @@ it('a stream follows its two channels, and only a content stream closes with the
   const options = optionsOf();
   const ours = channel('audio', 'send', 'PCMA', 8);
   const theirs = channel('audio', 'receive', 'G722', 9);
-  const first = agreedOf([ours], [], options);
+  const first = streamsForChannels([ours], [], options);
   expect(first).toMatchObject([{ isSending: true, isReceiving: true, ptimeMs: null }]);
-  const all = agreedOf([ours, theirs, channel('content', 'send', 'H264', 97)], first, options);
+  const all = streamsForChannels([ours, theirs, channel('content', 'send', 'H264', 97)], first, options);
   expect(all).toMatchObject([
     { sendPayloadType: 8, receivePayloadTypes: [9], incoming: { codec: { name: 'G722' } } },
     { kind: 'content', isSending: true, isReceiving: false },
   ]);
-  expect(agreedOf([theirs], all, options)).toMatchObject([{ sendPayloadType: 8, isSending: false, isReceiving: true }]);
-  expect(agreedOf([], all, options)).toMatchObject([{ kind: 'audio', isSending: false, isReceiving: true }]);
+  expect(streamsForChannels([theirs], all, options)).toMatchObject([{ sendPayloadType: 8, isSending: false, isReceiving: true }]);
+  expect(streamsForChannels([], all, options)).toMatchObject([{ kind: 'audio', isSending: false, isReceiving: true }]);
 });
 
 it("a receive-only stream follows a sender's new address, but not a guessed port", () => {
   const options = optionsOf();
   const at = (port: number) => ({ host: '127.0.0.1', port });
   const theirs = channel('audio', 'receive', 'PCMA', 8);
-  const both = agreedOf([{ ...theirs, direction: 'send', rtp: at(3000) }, theirs], [], options);
-  expect(agreedOf([theirs], both, options)).toMatchObject([{ remote: { port: 3000, rtcpPort: 4001 } }]);
-  expect(agreedOf([{ ...theirs, rtp: at(5000), rtcp: at(5001) }], both, options)).toMatchObject([{ remote: { port: 5000 } }]);
+  const both = streamsForChannels([{ ...theirs, direction: 'send', rtp: at(3000) }, theirs], [], options);
+  expect(streamsForChannels([theirs], both, options)).toMatchObject([{ remote: { port: 3000, rtcpPort: 4001 } }]);
+  expect(streamsForChannels([{ ...theirs, rtp: at(5000), rtcp: at(5001) }], both, options)).toMatchObject([{ remote: { port: 5000 } }]);
 });
 
 it('G.722.1 and H.263 packets match their bitrate', () => {
   const noFile = () => new Uint8Array();
-  const audio = scriptChoice({ codec: 'G7221', packetTime: 20 }, noFile)('G7221', null)!;
+  const audio = createScriptSelector({ codec: 'G7221', packetTime: 20 }, noFile)('G7221', null)!;
   expect([audio.cycleTicks, audio.packets[0]?.payload.length]).toEqual([320, 80]);
-  const video = scriptChoice(pictureShape.parse({ accept: ['H263'] }), noFile)('H263', null)!;
+  const video = createScriptSelector(h323VideoSchema.parse({ accept: ['H263'] }), noFile)('H263', null)!;
   expect(scriptBitsPerSecond(video) / 150_000).toBeCloseTo(1, 2);
   expect([...video.packets[0]!.payload.subarray(0, 9)]).toEqual([0, 0x60, 0, 0, 0, 0, 0x80, 2, 0x0c]);
 });
 
 const h264Of = (video: unknown) =>
-  scriptChoice(streamsOf(optionsOf({ media: { video } })).video || 'video-150k', () => new Uint8Array())('H264', null)!;
+  createScriptSelector(h323StreamsOf(optionsOf({ media: { video } })).video || 'video-150k', () => new Uint8Array())('H264', null)!;
 const pictures = [
   { bitrate: 150_000, framesPerSecond: 15, keyframeEvery: '2s' },
   { bitrate: 250_000, framesPerSecond: 1, keyframeEvery: '2s' },

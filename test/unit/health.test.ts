@@ -5,7 +5,7 @@ import { expect, it, vi } from 'vitest';
 import { createHealthMonitor, HEALTH_LIMITS } from '../../node/runtime/health.ts';
 import type { WorkerHealth } from '../../node/worker/protocol.ts';
 
-const WELL: WorkerHealth = { cpuCores: 0.5, memoryMb: 80, loopDelayMsMax: 3, latenessMsP99: 1, socketDrops: 0, tainted: [] };
+const HEALTHY: WorkerHealth = { cpuCores: 0.5, memoryMb: 80, loopDelayMsMax: 3, latenessMsP99: 1, socketDrops: 0, tainted: [] };
 
 it('keeps the last memory value when no file descriptor is available to read it', () => {
   const monitor = createHealthMonitor(0, { watchesLoop: false });
@@ -23,14 +23,14 @@ it.each<[reason: string, ill: Partial<WorkerHealth>]>([
   ['worker at its CPU limit', { cpuCores: HEALTH_LIMITS.workerCpuCoresMax + 0.01 }],
   ['packets dropped at a local socket', { socketDrops: 1 }],
   ['media sent late', { tainted: ['media sent late'] }],
-])('%s taints the current window, but not the next', (reason, ill) => {
+])('%s taints the current window, but not the next', (reason, unhealthy) => {
   const monitor = createHealthMonitor(0);
-  monitor.add(1, WELL);
-  monitor.add(2, { ...WELL, ...ill });
-  monitor.add(2, WELL);
+  monitor.add(1, HEALTHY);
+  monitor.add(2, { ...HEALTHY, ...unhealthy });
+  monitor.add(2, HEALTHY);
   expect(monitor.take(1000).tainted).toEqual([reason]);
-  monitor.add(1, WELL);
-  monitor.add(2, WELL);
+  monitor.add(1, HEALTHY);
+  monitor.add(2, HEALTHY);
   expect(monitor.take(2000).tainted).toEqual([]);
   monitor.close();
 });

@@ -5,9 +5,12 @@ import { describe, expect, it } from 'vitest';
 import { command as completionCommand } from '../../node/commands/completion.ts';
 import { completionScripts } from '../../node/commands/parts/completion-scripts.ts';
 import { PathArgument } from '../../node/commands/parts/path-argument.ts';
-import { verbs } from '../../node/commands/parts/verbs.ts';
+import { commandTable } from '../../node/commands/parts/verbs.ts';
 
-const commands = [completionCommand(), ...(await Promise.all(Object.values(verbs).map(async ({ load }) => (await load()).command())))];
+const commands = [
+  completionCommand(),
+  ...(await Promise.all(Object.values(commandTable).map(async ({ load }) => (await load()).command()))),
+];
 
 /** Words that must not appear in help text, each with the term to use instead. */
 const NONSTANDARD: readonly (readonly [RegExp, string])[] = [
@@ -50,7 +53,7 @@ describe('help text uses standard terms', () => {
   });
 
   it('in the list of commands', () => {
-    expect(Object.values(verbs).flatMap(({ about }) => nonstandardIn(about))).toEqual([]);
+    expect(Object.values(commandTable).flatMap(({ about }) => nonstandardIn(about))).toEqual([]);
   });
 });
 

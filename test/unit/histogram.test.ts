@@ -4,17 +4,17 @@ import { createRng } from '../../node/base/rng.ts';
 import {
   addToBuckets,
   createHistogram,
-  encode,
   encodedCount,
+  encodeHistogram,
   extremesOf,
   type Histogram,
   joinBytes,
-  merge,
   mergeEncoded,
-  record,
+  mergeHistograms,
   recordFinely,
-  release,
-  reset,
+  recordInHistogram,
+  releaseHistogram,
+  resetHistogram,
   splitLayers,
   valueAtPercentile,
 } from '../../node/report/histogram.ts';
@@ -23,7 +23,7 @@ function filled(seed: number, count: number): { histogram: Histogram; values: nu
   const rng = createRng(seed);
   const histogram = createHistogram();
   const values = Array.from({ length: count }, () => Math.round(10 ** (rng.float() * 6.5) * 1000) / 1000 / 1000);
-  for (const value of values) record(histogram, value);
+  for (const value of values) recordInHistogram(histogram, value);
   return { histogram, values };
 }
 
@@ -42,8 +42,8 @@ describe('percentiles', () => {
     for (const percentile of [1, 10, 50, 90, 95, 99, 99.9, 100]) {
       // Use tenths of a percent, so that the rank has no rounding error.
       const exact = sorted[Math.ceil((percentile * 10 * sorted.length) / 1000) - 1]!;
-      const told = valueAtPercentile(histogram, percentile);
-      expect(Math.abs(told - exact)).toBeLessThanOrEqual(exact / 2048 + 0.0011);
+      const actual = valueAtPercentile(histogram, percentile);
+      expect(Math.abs(actual - exact)).toBeLessThanOrEqual(exact / 2048 + 0.0011);
     }
   });
 
@@ -62,7 +62,7 @@ describe('percentiles', () => {
     },
   ])('p$percentile of $values.length values is $expected', ({ values, percentile, expected }) => {
     const histogram = createHistogram();
-    for (const value of values) record(histogram, value);
+    for (const value of values) recordInHistogram(histogram, value);
     expect(valueAtPercentile(histogram, percentile)).toBe(expected);
   });
 });
@@ -74,13 +74,13 @@ describe('values out of range', () => {
     { value: Number.POSITIVE_INFINITY, kept: 3_600_000 },
   ])('$value is reported and clamped to $kept', ({ value, kept }) => {
     const histogram = createHistogram();
-    expect(record(histogram, value)).toBe(false);
+    expect(recordInHistogram(histogram, value)).toBe(false);
     expect(histogram.count).toBe(1);
     expect(histogram.maxUnits).toBe(kept * 1000);
   });
 
   it('do not include 0', () => {
-    expect(record(createHistogram(), 0)).toBe(true);
+    expect(recordInHistogram(createHistogram(), 0)).toBe(true);
   });
 });
 
@@ -96,27 +96,27 @@ describe('sizes and ratios', () => {
     const all = filledFinely(spread);
     const [even, odd] = [0, 1].map((rest) => filledFinely(spread.filter((_, index) => index % 2 === rest))) as [Histogram, Histogram];
     const fromBytes = createHistogram();
-    for (const part of [odd, even]) mergeEncoded(fromBytes, encode(part), extremesOf(part));
-    merge(even, odd);
+    for (const part of [odd, even]) mergeEncoded(fromBytes, encodeHistogram(part), extremesOf(part));
+    mergeHistograms(even, odd);
     for (const histogram of [all, even, fromBytes]) {
-      expect(encodedCount(encode(histogram))).toBe(spread.length);
+      expect(encodedCount(encodeHistogram(histogram))).toBe(spread.length);
       expect([histogram.minUnits, histogram.maxUnits].map((units) => units / 1000)).toEqual([expect.closeTo(spread[0]!, 9), spread.at(-1)]);
       spread.forEach((exact, index) => {
-        const told = valueAtPercentile(histogram, ((index + 1) / spread.length) * 100);
-        expect(Math.abs(told / exact - 1), `${exact}`).toBeLessThan(1 / 1000);
+        const actual = valueAtPercentile(histogram, ((index + 1) / spread.length) * 100);
+        expect(Math.abs(actual / exact - 1), `${exact}`).toBeLessThan(1 / 1000);
       });
     }
   });
 
   it('are each counted in exactly one coarse bucket', () => {
     const counts = [0, 0, 0, 0];
-    addToBuckets(encode(filledFinely([0.0004, 0.0006, 0.3333, 2, 12e6])), [0.5, 1000, 5e9], counts);
+    addToBuckets(encodeHistogram(filledFinely([0.0004, 0.0006, 0.3333, 2, 12e6])), [0.5, 1000, 5e9], counts);
     expect(counts).toEqual([1, 2, 1, 1]);
   });
 
   it('are rejected when a layer is inconsistent with the totals', () => {
-    const [ordinary] = splitLayers(encode(filledFinely([5])));
-    const [, layer] = splitLayers(encode(filledFinely([12e6])));
+    const [ordinary] = splitLayers(encodeHistogram(filledFinely([5])));
+    const [, layer] = splitLayers(encodeHistogram(filledFinely([12e6])));
     expect(encodedCount(joinBytes([ordinary!, layer!]))).toBe(-1);
     expect(encodedCount(joinBytes([ordinary!, ordinary!]))).toBe(-1);
   });
@@ -125,7 +125,7 @@ describe('sizes and ratios', () => {
 describe('the encoding', () => {
   it.each([1, 2, 3, 300, 20_000])('is decoded by hdr-histogram-js with the same percentiles: %i values', (count) => {
     const { histogram } = filled(count, count);
-    const theirs = readByLibrary(encode(histogram));
+    const theirs = readByLibrary(encodeHistogram(histogram));
     expect(theirs.totalCount).toBe(count);
     for (const percentile of [0.1, 25, 50, 75, 95, 99]) {
       // The library returns the upper edge of a bucket, and we return its midpoint.
@@ -138,46 +138,46 @@ describe('the encoding', () => {
 
   it('carries counts beyond 32 bits', () => {
     const histogram = createHistogram();
-    record(histogram, 5);
+    recordInHistogram(histogram, 5);
     for (let doubling = 0; doubling < 40; doubling++) {
       const copy = createHistogram();
-      merge(copy, histogram);
-      merge(histogram, copy);
+      mergeHistograms(copy, histogram);
+      mergeHistograms(histogram, copy);
     }
-    expect(encodedCount(encode(histogram))).toBe(2 ** 40);
-    expect(readByLibrary(encode(histogram)).totalCount).toBe(2 ** 40);
+    expect(encodedCount(encodeHistogram(histogram))).toBe(2 ** 40);
+    expect(readByLibrary(encodeHistogram(histogram)).totalCount).toBe(2 ** 40);
   });
 
   it('merges from bytes exactly as from histograms', () => {
     const left = filled(4, 700).histogram;
     const right = filled(5, 900).histogram;
     const fromBytes = createHistogram();
-    mergeEncoded(fromBytes, encode(left), extremesOf(left));
-    mergeEncoded(fromBytes, encode(right), extremesOf(right));
-    merge(left, right);
-    expect(encode(fromBytes)).toEqual(encode(left));
+    mergeEncoded(fromBytes, encodeHistogram(left), extremesOf(left));
+    mergeEncoded(fromBytes, encodeHistogram(right), extremesOf(right));
+    mergeHistograms(left, right);
+    expect(encodeHistogram(fromBytes)).toEqual(encodeHistogram(left));
     expect(extremesOf(fromBytes)).toEqual(extremesOf(left));
   });
 
   it('recycles its pages empty on release, and shares none afterward', () => {
     const [first, second] = [createHistogram(), createHistogram()];
-    record(first, 5);
+    recordInHistogram(first, 5);
     const pages = first.pages.filter((page) => page !== undefined);
-    release(first);
-    record(second, 7);
+    releaseHistogram(first);
+    recordInHistogram(second, 7);
     expect(second.pages.find((page) => page !== undefined)).toBe(pages[0]);
-    record(first, 9);
-    expect([encodedCount(encode(first)), encodedCount(encode(second))]).toEqual([1, 1]);
+    recordInHistogram(first, 9);
+    expect([encodedCount(encodeHistogram(first)), encodedCount(encodeHistogram(second))]).toEqual([1, 1]);
   });
 
   it('is empty after a reset', () => {
     const { histogram } = filled(6, 100);
-    reset(histogram);
-    expect(encode(histogram)).toEqual(encode(createHistogram()));
+    resetHistogram(histogram);
+    expect(encodeHistogram(histogram)).toEqual(encodeHistogram(createHistogram()));
     expect(histogram.count).toBe(0);
   });
 
-  const good = encode(filled(7, 50).histogram);
+  const good = encodeHistogram(filled(7, 50).histogram);
   const changed = (at: number, value: number): Uint8Array => good.map((byte, index) => (index === at ? value : byte));
   it.each([
     { what: 'nothing', bytes: new Uint8Array() },

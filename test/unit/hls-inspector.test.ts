@@ -2,12 +2,12 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Inspector } from '../../node/hls/inspector.ts';
-import type { Piece } from '../../node/hls/timeline.ts';
-import { mediaTimes, scalesIn } from '../../node/wire/media-times.ts';
+import { SegmentVerifier } from '../../node/hls/inspector.ts';
+import type { HlsFragment } from '../../node/hls/timeline.ts';
+import { mediaTimes, parseTimescales } from '../../node/wire/media-times.ts';
 
 /** Returns a 188-byte TS packet that starts a video frame with the given timestamp. */
-function picture(seconds: number): Buffer {
+function frame(seconds: number): Buffer {
   const ticks = Math.round(seconds * 90_000) % 2 ** 33;
   const stamp = [
     0x21 | (Math.floor(ticks / 2 ** 30) << 1),
@@ -19,8 +19,8 @@ function picture(seconds: number): Buffer {
   return Buffer.concat([Buffer.from([0x47, 0x41, 0, 0x10, 0, 0, 1, 0xe0, 0, 0, 0x80, 0x80, 5, ...stamp])], 188);
 }
 
-const pictures = (fromS: number, count: number): Buffer =>
-  Buffer.concat(Array.from({ length: count }, (_, index) => picture(fromS + index / 25)));
+const frames = (fromS: number, count: number): Buffer =>
+  Buffer.concat(Array.from({ length: count }, (_, index) => frame(fromS + index / 25)));
 
 const box = (type: string, ...parts: readonly (Buffer | readonly number[])[]): Buffer => {
   const content = Buffer.concat(parts.map((part) => Buffer.from(part as Buffer)));
@@ -40,30 +40,30 @@ const fragment = (from: number): Buffer =>
 
 describe('the times of a segment', () => {
   it('come from its video frames, even across a timestamp wraparound', () => {
-    expect(mediaTimes(pictures(10, 50), new Map())).toEqual({ fromS: expect.closeTo(10), toS: expect.closeTo(12) });
+    expect(mediaTimes(frames(10, 50), new Map())).toEqual({ fromS: expect.closeTo(10), toS: expect.closeTo(12) });
     const wrapS = 2 ** 33 / 90_000;
-    expect(mediaTimes(pictures(wrapS - 1, 50), new Map())).toEqual({
+    expect(mediaTimes(frames(wrapS - 1, 50), new Map())).toEqual({
       fromS: expect.closeTo(wrapS - 1, 3),
       toS: expect.closeTo(wrapS + 1, 3),
     });
   });
 
   it('come from MP4 fragments, in the timescale of the initialization section', () => {
-    expect(mediaTimes(fragment(4000), scalesIn(section))).toEqual({ fromS: 4, toS: 6 });
+    expect(mediaTimes(fragment(4000), parseTimescales(section))).toEqual({ fromS: 4, toS: 6 });
     expect(mediaTimes(fragment(4000), new Map())).toMatch(/^neither/);
   });
 
   it('can be computed for arbitrary bytes without throwing', () => {
-    const whole = [pictures(1, 3), section, fragment(0)];
-    const spoilt = fc.tuple(fc.constantFrom(...whole), fc.nat(), fc.nat(255), fc.nat()).map(([bytes, at, value, length]) => {
+    const whole = [frames(1, 3), section, fragment(0)];
+    const corrupted = fc.tuple(fc.constantFrom(...whole), fc.nat(), fc.nat(255), fc.nat()).map(([bytes, at, value, length]) => {
       const copy = Buffer.from(bytes);
       copy[at % copy.length] = value;
       return copy.subarray(0, length % (copy.length + 1));
     });
     fc.assert(
-      fc.property(fc.oneof(spoilt, fc.uint8Array({ maxLength: 400 })), (bytes) => {
-        mediaTimes(bytes, scalesIn(bytes));
-        mediaTimes(bytes, scalesIn(section));
+      fc.property(fc.oneof(corrupted, fc.uint8Array({ maxLength: 400 })), (bytes) => {
+        mediaTimes(bytes, parseTimescales(bytes));
+        mediaTimes(bytes, parseTimescales(section));
       }),
       { seed: 17, numRuns: 2000 },
     );
@@ -76,29 +76,32 @@ it('the inspector checks segments against their playlist', () => {
   const recorder = {
     rate: (_: string, tags?: { check?: string }) => ({ add: (holds: boolean) => void checks.push(`${tags?.check}: ${holds}`) }),
   };
-  const inspector = new Inspector({ recorder: recorder as never, fail: (cause, example) => void failed.push(`${cause} | ${example}`) });
-  const piece = (number: number, more: Partial<Piece> = {}): Piece => ({
+  const inspector = new SegmentVerifier({
+    recorder: recorder as never,
+    fail: (cause, example) => void failed.push(`${cause} | ${example}`),
+  });
+  const piece = (number: number, more: Partial<HlsFragment> = {}): HlsFragment => ({
     uri: `${number}.ts`,
     range: null,
     segment: number,
     part: null,
-    isHeld: false,
+    isPreloadHint: false,
     startS: number * 2,
     durationS: 2,
     map: null,
     keyUri: null,
     isEncrypted: false,
-    isBreak: false,
+    isDiscontinuity: false,
     isGap: false,
     ...more,
   });
-  inspector.piece(piece(0), pictures(10, 50));
-  inspector.piece(piece(1), pictures(12, 50));
-  inspector.piece(piece(2), pictures(17, 20));
-  inspector.piece(piece(3, { isBreak: true }), pictures(0, 50));
-  inspector.piece(piece(4, { isEncrypted: true }), Buffer.from('encrypted'));
-  inspector.piece(piece(5), Buffer.from('<html>'));
-  inspector.piece(piece(6), Buffer.from('ID3 and sound'));
+  inspector.verifyFragment(piece(0), frames(10, 50));
+  inspector.verifyFragment(piece(1), frames(12, 50));
+  inspector.verifyFragment(piece(2), frames(17, 20));
+  inspector.verifyFragment(piece(3, { isDiscontinuity: true }), frames(0, 50));
+  inspector.verifyFragment(piece(4, { isEncrypted: true }), Buffer.from('encrypted'));
+  inspector.verifyFragment(piece(5), Buffer.from('<html>'));
+  inspector.verifyFragment(piece(6), Buffer.from('ID3 and sound'));
   expect(checks.filter((check) => check.endsWith('true'))).toHaveLength(9);
   expect(failed).toEqual([
     'check-failed:segment length | 2.ts lasts 0.80 s, but its playlist declares 2',

@@ -2,19 +2,25 @@
 // with common server failures.
 
 import { describe, expect, it } from 'vitest';
-import { Player, type PlayerTerms } from '../../node/hls/player.ts';
-import { readPlaylist } from '../../node/hls/read-playlist.ts';
-import { type Line, ReckonedStream, reckonedPlace, type StreamInit } from '../support/hls-line.ts';
-import { TurnedClock } from '../support/turned-clock.ts';
+import { HlsPlayer, type PlayerConfig } from '../../node/hls/player.ts';
+import { parsePlaylist } from '../../node/hls/read-playlist.ts';
+import { SimulatedHlsStream, type SimulatedStreamInit, type SimulatedStreamLink, simulatedStreamUrl } from '../support/hls-line.ts';
+import { ManualClock } from '../support/turned-clock.ts';
 
-const LIVE: StreamInit = { segmentS: 2, rates: { low: 300_000, middle: 1_000_000, high: 3_000_000 }, window: 6, isLive: true, parts: 0 };
-const RECORDING: Partial<StreamInit> = { isLive: false, window: 200 };
+const LIVE: SimulatedStreamInit = {
+  segmentS: 2,
+  rates: { low: 300_000, middle: 1_000_000, high: 3_000_000 },
+  window: 6,
+  isLive: true,
+  parts: 0,
+};
+const RECORDING: Partial<SimulatedStreamInit> = { isLive: false, window: 200 };
 const START_MS = 60_500;
 
 /** Starts a viewer and records its events, in seconds since the start of playback. */
-function view(init: Partial<StreamInit> = {}, line: Partial<Line> = {}, terms: Partial<PlayerTerms> = {}) {
-  const clock = new TurnedClock(START_MS);
-  const stream = new ReckonedStream({ ...LIVE, ...init }, clock, line);
+function view(init: Partial<SimulatedStreamInit> = {}, line: Partial<SimulatedStreamLink> = {}, terms: Partial<PlayerConfig> = {}) {
+  const clock = new ManualClock(START_MS);
+  const stream = new SimulatedHlsStream({ ...LIVE, ...init }, clock, line);
   const seen: string[] = [];
   const rates: number[] = [];
   const note = (what: string): void => void seen.push(`${((clock.nowMs() - START_MS) / 1000).toFixed(1)} ${what}`);
@@ -22,7 +28,7 @@ function view(init: Partial<StreamInit> = {}, line: Partial<Line> = {}, terms: P
   const common = {
     clock,
     openChannel,
-    read: readPlaylist,
+    read: parsePlaylist,
     isLowLatency: true,
     timeoutMs: 20_000,
     isInspected: false,
@@ -30,25 +36,25 @@ function view(init: Partial<StreamInit> = {}, line: Partial<Line> = {}, terms: P
     quality: 'auto',
   } as const;
   const choices = { bufferS: null, audio: null, subtitles: null };
-  const player = new Player({ ...common, ...choices, ...terms }, reckonedPlace('/main.m3u8'), {
-    inspector: null,
+  const player = new HlsPlayer({ ...common, ...choices, ...terms }, simulatedStreamUrl('/main.m3u8'), {
+    verifier: null,
     firstFrame: () => note('picture'),
     stalled: (forMs) => note(`stood for ${(forMs / 1000).toFixed(1)}`),
-    pieceLoaded: (bps) => rates.push(bps / 1000),
+    fragmentLoaded: (bps) => rates.push(bps / 1000),
     switched: (isUp) => note(isUp ? 'better' : 'worse'),
     stale: () => note('stale'),
-    fellOut: () => note('fell out'),
-    complain: (cause) => note(cause),
+    fellBehindWindow: () => note('fell out'),
+    onError: (cause) => note(cause),
   });
   void player.run(clock.nowMs()).then((how) => note(how));
-  const askedFor = (pattern: RegExp): number => stream.asked.filter(({ path }) => pattern.test(path)).length;
+  const askedFor = (pattern: RegExp): number => stream.requests.filter(({ path }) => pattern.test(path)).length;
   return { clock, stream, player, seen, rates, askedFor, latencyS: () => (player.latencyMs(clock.nowMs()) ?? Number.NaN) / 1000 };
 }
 
 describe('a live stream', () => {
   it('plays without stalls on a sufficient link, three target durations behind live', async () => {
     const { clock, seen, askedFor, latencyS } = view();
-    await clock.turn(60_000);
+    await clock.advance(60_000);
     expect(seen).toEqual(['0.1 picture', '0.8 better']);
     expect(latencyS()).toBeCloseTo(6, 1);
     // One playlist and one segment every two seconds, plus the initial requests.
@@ -62,50 +68,50 @@ describe('a live stream', () => {
     [10e6, 3000],
   ])('selects the rendition that a %d bit/s link can carry', async (bps, kilobits) => {
     const { clock, rates } = view({}, { bps });
-    await clock.turn(60_000);
+    await clock.advance(60_000);
     expect(new Set(rates.slice(2))).toEqual(new Set([kilobits]));
   });
 
   it('stalls repeatedly on a link too slow for any rendition, and skips ahead after falling out of the window', async () => {
     const { clock, seen, player } = view({}, { bps: 200_000 });
-    await clock.turn(30_000);
+    await clock.advance(30_000);
     expect(seen.slice(0, 3)).toEqual(['3.1 picture', '6.1 stood for 1.0', '9.1 stood for 1.0']);
     expect(seen).toContain('24.2 fell out');
-    const { movedMs, stoodMs } = player.takeTimes(clock.nowMs());
-    expect(stoodMs / (movedMs + stoodMs)).toBeGreaterThan(0.3);
+    const { playedMs, stalledMs } = player.takeTimes(clock.nowMs());
+    expect(stalledMs / (playedMs + stalledMs)).toBeGreaterThan(0.3);
   });
 
   it('abandons a slow segment before playback stalls', async () => {
     const { clock, stream, seen } = view();
-    await clock.turn(20_000);
-    stream.line.bps = 400_000;
-    await clock.turn(30_000);
+    await clock.advance(20_000);
+    stream.link.bps = 400_000;
+    await clock.advance(30_000);
     expect(seen).toEqual(['0.1 picture', '0.8 better', '22.7 worse']);
   });
 
   it('recovers from an outage', async () => {
     const { clock, stream, seen } = view();
-    await clock.turn(20_000);
-    stream.line.answer = () => 503;
-    await clock.turn(10_000);
-    stream.line.answer = () => undefined;
-    await clock.turn(30_000);
+    await clock.advance(20_000);
+    stream.link.respond = () => 503;
+    await clock.advance(10_000);
+    stream.link.respond = () => undefined;
+    await clock.advance(30_000);
     expect(seen).toEqual(['0.1 picture', '0.8 better', '30.5 worse', '30.5 stood for 6.4']);
   });
 
   it('is stale when its playlist stops changing', async () => {
     const { clock, stream, seen, latencyS } = view();
-    await clock.turn(20_000);
+    await clock.advance(20_000);
     const stuck = '#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXT-X-MEDIA-SEQUENCE:30\n#EXTINF:2,\nhigh/30.ts\n';
-    stream.line.answer = (path) => (path.endsWith('.m3u8') ? stuck : undefined);
-    await clock.turn(20_000);
+    stream.link.respond = (path) => (path.endsWith('.m3u8') ? stuck : undefined);
+    await clock.advance(20_000);
     expect(seen.filter((each) => each.endsWith(' stale')).length).toBe(18);
     expect(latencyS()).toBeGreaterThan(15);
   });
 
   it('is played part by part with blocking reloads when it has parts', async () => {
     const { clock, seen, askedFor, latencyS } = view({ parts: 4 });
-    await clock.turn(60_000);
+    await clock.advance(60_000);
     expect(seen).toEqual(['0.1 picture', '0.3 better']);
     expect(latencyS()).toBeLessThan(2);
     expect(askedFor(/_HLS_msn=\d+&_HLS_part=\d/)).toBeGreaterThan(115);
@@ -116,50 +122,50 @@ describe('a live stream', () => {
 describe('a recording', () => {
   it('ends after its last frame', async () => {
     const { clock, seen, askedFor } = view({ ...RECORDING, window: 20 }, { bps: 4e6 });
-    await clock.turn(60_000);
+    await clock.advance(60_000);
     expect(seen).toEqual(['0.2 picture', '0.8 better', '40.2 over']);
     expect(askedFor(/m3u8/)).toBe(3);
   });
 
   it('continues at the seek position', async () => {
     const { clock, player, seen, stream } = view(RECORDING, { bps: 4e6 }, { bufferS: 10 });
-    await clock.turn(10_000);
+    await clock.advance(10_000);
     player.seek(0.5);
-    await clock.turn(10_000);
+    await clock.advance(10_000);
     expect(seen).toEqual(['0.2 picture', '0.8 better', '10.5 stood for 0.5']);
-    expect(stream.asked.map(({ path }) => path)).toContain('/middle/100.ts');
+    expect(stream.requests.map(({ path }) => path)).toContain('/middle/100.ts');
   });
 
   it('adapts by buffer level alone when configured', async () => {
     const { clock, rates } = view(RECORDING, { bps: 2.5e6 }, { quality: 'buffer', bufferS: 30 });
-    await clock.turn(30_000);
+    await clock.advance(30_000);
     expect([...new Set(rates)]).toEqual([300, 1000, 3000]);
   });
 
   it('is buffered 30 s or 60 MB ahead', async () => {
     const { clock, rates } = view(RECORDING, { bps: 100e6 }, { quality: 'highest' });
-    await clock.turn(10_000);
+    await clock.advance(10_000);
     expect(rates.length * 2).toBeGreaterThanOrEqual(160 + 10);
     expect(rates.length * 2).toBeLessThan(160 + 16);
   });
 });
 
 describe('an unplayable stream', () => {
-  it.each<[string, Line['answer'], string[]]>([
+  it.each<[string, SimulatedStreamLink['respond'], string[]]>([
     ['an HTML page', () => '<html>', ['0.0 playlist-malformed', '0.0 failed']],
     ['an empty response', () => '', ['0.0 playlist-malformed', '0.0 failed']],
     ['nothing', () => 404, ['1.0 failed']],
     ['missing segments', (path) => (path.endsWith('.ts') ? 404 : undefined), ['12.3 segment-gone', '12.3 failed']],
-  ])('fails with %s', async (_, answer, expected) => {
-    const { clock, seen } = view({}, { answer });
-    await clock.turn(60_000);
+  ])('fails with %s', async (_, respond, expected) => {
+    const { clock, seen } = view({}, { respond });
+    await clock.advance(60_000);
     expect(seen).toEqual(expected);
   });
 
   it('fails with a multivariant playlist that references itself', async () => {
-    const answer = (): string => '#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1\nmain.m3u8\n';
-    const { clock, seen, askedFor } = view({}, { answer });
-    await clock.turn(60_000);
+    const respond = (): string => '#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1\nmain.m3u8\n';
+    const { clock, seen, askedFor } = view({}, { respond });
+    await clock.advance(60_000);
     expect(seen.slice(-2)).toEqual(['7.1 playlist-gone', '7.1 failed']);
     expect(askedFor(/./)).toBe(5);
   });
@@ -167,8 +173,8 @@ describe('an unplayable stream', () => {
   it('is replaced by another rendition', async () => {
     const isBroken = (path: string): boolean => path.includes('low.m3u8');
     const broken = '#EXTM3U\n#EXT-X-TARGETDURATION:0\n#EXTINF:0,\nx.ts\n';
-    const { clock, seen, rates } = view({}, { answer: (path) => (isBroken(path) ? broken : undefined) });
-    await clock.turn(30_000);
+    const { clock, seen, rates } = view({}, { respond: (path) => (isBroken(path) ? broken : undefined) });
+    await clock.advance(30_000);
     expect(seen.at(-2)).toBe('0.3 picture');
     expect(rates[0]).toBe(1000);
   });

@@ -1,16 +1,16 @@
 // Tests playlist parsing and the timeline that the player builds from successive playlists.
 
 import { describe, expect, it } from 'vitest';
-import { fromCache } from '../../node/hls/metrics.ts';
-import type { MainPlaylist, MediaPlaylist } from '../../node/hls/playlist-types.ts';
-import { readPlaylist } from '../../node/hls/read-playlist.ts';
-import { Timeline } from '../../node/hls/timeline.ts';
+import { isCacheHit } from '../../node/hls/metrics.ts';
+import type { MediaPlaylist, MultivariantPlaylist } from '../../node/hls/playlist-types.ts';
+import { parsePlaylist } from '../../node/hls/read-playlist.ts';
+import { RenditionTimeline } from '../../node/hls/timeline.ts';
 import { playlist } from '../support/hls-origin.ts';
 
 const head = (first: number): string => `#EXTM3U\n#EXT-X-TARGETDURATION:4\n#EXT-X-MEDIA-SEQUENCE:${first}\n`;
 const segments = (first: number, count: number): string =>
   Array.from({ length: count }, (_, index) => `#EXTINF:4,\n${first + index}.ts\n`).join('');
-const media = (text: string): MediaPlaylist => readPlaylist(text) as MediaPlaylist;
+const media = (text: string): MediaPlaylist => parsePlaylist(text) as MediaPlaylist;
 
 describe('a playlist', () => {
   it('is parsed with a BOM and CRLF line endings', () => {
@@ -27,7 +27,7 @@ describe('a playlist', () => {
     [`#EXTM3U\n${'#'.repeat(9 << 20)}`, 'a playlist larger than 8 MiB'],
     ['#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1\n', 'a playlist without any rendition'],
   ])('that is invalid returns the reason (%#)', (text, why) => {
-    expect(readPlaylist(text)).toBe(why);
+    expect(parsePlaylist(text)).toBe(why);
   });
 
   it.each([
@@ -42,7 +42,7 @@ describe('a playlist', () => {
       { open: { parts: [{ range: { offset: 0 } }, { range: { offset: 9 } }] }, hint: null },
     ],
   ])('is parsed as leniently as players do: %j', (text, expected) => {
-    expect(readPlaylist(playlist(text))).toMatchObject(expected);
+    expect(parsePlaylist(playlist(text))).toMatchObject(expected);
   });
 
   it('supports byte ranges, keys, initialization sections and gaps', () => {
@@ -80,8 +80,8 @@ https://elsewhere.test/high.m3u8
 sound.m3u8
 #EXT-X-I-FRAME-STREAM-INF:BANDWIDTH=90000,URI="thumbs.m3u8"
 `;
-    const { variants, firstIndex } = readPlaylist(text) as MainPlaylist;
-    expect(variants.map(({ uri, isSpare }) => [uri, isSpare])).toEqual([
+    const { variants, firstIndex } = parsePlaylist(text) as MultivariantPlaylist;
+    expect(variants.map(({ uri, isRedundant }) => [uri, isRedundant])).toEqual([
       ['low.m3u8', false],
       ['high.m3u8', false],
       ['https://elsewhere.test/high.m3u8', true],
@@ -92,15 +92,15 @@ sound.m3u8
 });
 
 describe('the timeline of a live stream', () => {
-  const begun = (): Timeline => new Timeline(media(head(10) + segments(10, 5)), 0, null);
+  const begun = (): RenditionTimeline => new RenditionTimeline(media(head(10) + segments(10, 5)), 0, null);
 
   it('keeps segment positions when the window slides', () => {
     const timeline = begun();
     expect(timeline.startOf(13)).toBe(12);
     expect(timeline.update(media(head(12) + segments(12, 5)), 4000)).toBe('new');
     expect([timeline.startOf(13), timeline.beginS, timeline.edgeS]).toEqual([12, 8, 28]);
-    expect(timeline.pieceAt(12, true)).toMatchObject({ uri: '13.ts', startS: 12, part: null });
-    expect(timeline.pieceAt(28, true)).toBeNull();
+    expect(timeline.fragmentAt(12, true)).toMatchObject({ uri: '13.ts', startS: 12, part: null });
+    expect(timeline.fragmentAt(28, true)).toBeNull();
   });
 
   it('falls back to the clock when playlists do not overlap or the sequence numbers restart', () => {
@@ -118,7 +118,7 @@ describe('the timeline of a live stream', () => {
     expect(timeline.update(media(delta), 4000)).toBe('new');
     expect(timeline.playlist.segments.map(({ number }) => number)).toEqual([12, 13, 14, 15, 16]);
     expect(timeline.edgeS).toBe(28);
-    const other = new Timeline(media(head(14) + segments(14, 2)), 0, null);
+    const other = new RenditionTimeline(media(head(14) + segments(14, 2)), 0, null);
     expect(other.update(media(delta), 4000)).toBe('torn');
     expect(other.directives('torn', true)).toBe('');
   });
@@ -139,5 +139,5 @@ it.each([
   [{ age: '12' }, true],
   [{}, null],
 ])('headers %j indicate a cache hit: %s', (headers, expected) => {
-  expect(fromCache({ headers })).toBe(expected);
+  expect(isCacheHit({ headers })).toBe(expected);
 });

@@ -2,7 +2,7 @@
 
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { type Origin, playlist, watch } from '../support/hls-origin.ts';
+import { type MockHlsOrigin, playlist, watch } from '../support/hls-origin.ts';
 
 const times = (count: number, each: (index: number) => string): string => Array.from({ length: count }, (_, index) => each(index)).join('');
 const nameOf = (path: string): string | undefined => /(\w+)\.m3u8/.exec(path)?.[1];
@@ -18,7 +18,7 @@ const recording = (path: string, head = '', lengthS = 2): string | undefined =>
   nameOf(path) && playlist(`~TARGETDURATION:2|${head}|${times(3, (index) => `#EXTINF:${lengthS},|${nameOf(path)}${index}.ts|`)}~ENDLIST`);
 
 const main =
-  (text: string, rest: Origin = live): Origin =>
+  (text: string, rest: MockHlsOrigin = live): MockHlsOrigin =>
   (path, atS) =>
     nameOf(path) === 'm' ? playlist(text) : rest(path, atS);
 const variant = (name: string, bps: number, more = ''): string => `~STREAM-INF:BANDWIDTH=${bps}${more}|${name}.m3u8|`;
@@ -35,7 +35,7 @@ describe('an origin that fails', () => {
     expect([seen.stoodS, seen.secondsOf('hls_stall_duration')]).toEqual([stoodS, [stoodS]]);
   });
 
-  it.each<[string, Origin, string[], number]>([
+  it.each<[string, MockHlsOrigin, string[], number]>([
     ['a stalled encoder', (path) => live(path, 0), ['playlist-stale'], 14],
     ['two frozen caches', (path, atS) => live(path, -2 * (Math.round(atS) % 2)), ['playlist-stale'], 14],
     ['a briefly outdated playlist', (path, atS) => live(path, atS > 3 && atS < 5 ? -30 : atS), [], 0],
@@ -49,7 +49,7 @@ describe('an origin that fails', () => {
     expect(await watch(origin, 20)).toMatchObject({ causes, stoodS });
   });
 
-  it.each<[string, Origin, string]>([
+  it.each<[string, MockHlsOrigin, string]>([
     ['empty segments', (path) => recording(path) ?? '', 'not-media'],
     ['HTML pages as segments', (path) => recording(path) ?? '<html>', 'not-media'],
     ['only gaps', () => playlist('~GAP|#EXTINF:2,|a.ts|~ENDLIST'), 'playlist-malformed'],
@@ -79,7 +79,7 @@ describe('an origin that fails', () => {
 
 describe('the loaded media', () => {
   const sections = '~MAP:URI="init.ts"';
-  it.each<[string, Origin, string]>([
+  it.each<[string, MockHlsOrigin, string]>([
     ['a non-default audio track', main(WITH_SOUND), 'a103 a104 a105 v103 v104 v105'],
     [
       'audio with different sequence numbers',
@@ -160,7 +160,7 @@ describe('the loaded media', () => {
   it('of a low-latency stream has each part once, despite rounded durations and rejected preload hints', async () => {
     const parts = (segment: number, count: number): string =>
       times(count, (part) => `~PART:DURATION=0.5,URI="${segment}.${part}.ts"${part % 2 === 0 ? ',INDEPENDENT=YES' : ''}|`);
-    const origin: Origin = (path, atS) => {
+    const origin: MockHlsOrigin = (path, atS) => {
       const made = 10 + Math.floor(atS * 2);
       const hint = `${made >> 2}.${made % 4}.ts`;
       if (nameOf(path) === undefined) return path === `/${hint}` ? 404 : undefined;

@@ -5,9 +5,9 @@ import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync, zstdCompress
 import { describe, expect, it } from 'vitest';
 import { bodyText } from '../../node/http/body.ts';
 import { createCookieJar, withCookies } from '../../node/http/cookies.ts';
-import { redirected } from '../../node/http/redirect.ts';
-import type { HttpAnswer, Place } from '../../node/http/types.ts';
-import { splitUrl, withLogin } from '../../node/http/url.ts';
+import { redirectedRequest } from '../../node/http/redirect.ts';
+import type { HttpResponse, SplitUrl } from '../../node/http/types.ts';
+import { splitUrl, withUrlCredentials } from '../../node/http/url.ts';
 import { filters, urlEscape } from '../../node/plan/filters.ts';
 import { compileJsonTemplate, compileTemplate } from '../../node/plan/template.ts';
 
@@ -33,7 +33,7 @@ it('applies the filter after the pipe to a value', () => {
 });
 
 describe('a cookie jar', () => {
-  const at = (url: string) => splitUrl(url) as Place;
+  const at = (url: string) => splitUrl(url) as SplitUrl;
   const date = 'Fri, 18 Dec 2026 10:00:00 GMT';
   /** Each row lists the Set-Cookie responses, the next URL, and the Cookie header that a browser would send to it. */
   it.each<[string, [string, string][], string, string | undefined]>([
@@ -80,21 +80,21 @@ describe('a cookie jar', () => {
     ['ignores an empty cookie', [['http://a/', ' ; Path=/']], 'http://a/', undefined],
   ])('%s', (_name, answers, to, expected) => {
     const jar = createCookieJar();
-    for (const [from, cookie] of answers) jar.take(at(from), { 'set-cookie': [cookie], date }, 0);
+    for (const [from, cookie] of answers) jar.store(at(from), { 'set-cookie': [cookie], date }, 0);
     expect(jar.headerFor(at(to), 0)).toBe(expected);
   });
 
   it('expires cookies on time, and limits their number', () => {
     const jar = createCookieJar();
-    jar.take(at('http://a/'), { 'set-cookie': 's=1; Expires=Fri, 18 Dec 2026 10:00:05 GMT', date }, 1000);
+    jar.store(at('http://a/'), { 'set-cookie': 's=1; Expires=Fri, 18 Dec 2026 10:00:05 GMT', date }, 1000);
     expect([jar.headerFor(at('http://a/'), 5999), jar.headerFor(at('http://a/'), 6000)]).toEqual(['s=1', undefined]);
-    for (let index = 0; index < 300; index++) jar.take(at('http://b/'), { 'set-cookie': `n${index}=1` }, 0);
+    for (let index = 0; index < 300; index++) jar.store(at('http://b/'), { 'set-cookie': `n${index}=1` }, 0);
     expect(jar.headerFor(at('http://b/'), 0)?.split('; ').length).toBeLessThan(200);
   });
 
   it('merges its cookies into an existing Cookie header, which takes precedence', () => {
     const jar = createCookieJar();
-    jar.take(at('http://a/'), { 'set-cookie': ['s=1', 't=2'] }, 0);
+    jar.store(at('http://a/'), { 'set-cookie': ['s=1', 't=2'] }, 0);
     expect(withCookies(['x', 'y', 'cookie', 's=own'], at('http://a/'), jar, 0)).toEqual(['x', 'y', 'cookie', 's=own; t=2']);
   });
 });
@@ -107,14 +107,14 @@ it.each([
   ['308 of a POST', 308, 'POST', 'y/', 'POST /x/y/ body'],
 ])('follows %s as browsers do', (_name, status, method, location, expected) => {
   const from = { origin: 'http://a', path: '/x/', method, headers: [], body: 'body' };
-  const next = redirected(from, { status, headers: { location } } as unknown as HttpAnswer);
+  const next = redirectedRequest(from, { status, headers: { location } } as unknown as HttpResponse);
   expect(`${next?.method} ${next?.path} ${next?.body ?? ''}`.trim()).toBe(expected);
 });
 
 it('drops host-specific headers on a redirect to another host', () => {
   const headers = ['host', 'shop.example', 'cookie', 's=1', 'accept', '*/*'];
   const from = { origin: 'http://a', path: '/', method: 'GET', headers, body: undefined };
-  const to = (location: string) => redirected(from, { status: 302, headers: { location } } as unknown as HttpAnswer)?.headers;
+  const to = (location: string) => redirectedRequest(from, { status: 302, headers: { location } } as unknown as HttpResponse)?.headers;
   expect([to('/y'), to('http://b/')]).toEqual([headers, ['accept', '*/*']]);
 });
 
@@ -122,7 +122,7 @@ it.each([
   ['http://ann:s%20t@h/', 'Basic YW5uOnMgdA=='],
   ['http://h/a@b', undefined],
 ])('uses the credentials in the URL %s', (url, login) => {
-  expect(withLogin(['x', 'y'], url)).toEqual(login === undefined ? ['x', 'y'] : ['x', 'y', 'authorization', login]);
+  expect(withUrlCredentials(['x', 'y'], url)).toEqual(login === undefined ? ['x', 'y'] : ['x', 'y', 'authorization', login]);
 });
 
 describe('a response body', () => {

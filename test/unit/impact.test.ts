@@ -4,52 +4,52 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { CUT } from '../../node/base/network-cause.ts';
+import { CONNECTION_CUT } from '../../node/base/network-cause.ts';
 import { rebuildReport } from '../../node/commands/parts/rebuild-report.ts';
-import type { Play } from '../../node/goblin/types.ts';
+import type { Injection } from '../../node/goblin/types.ts';
 import { junitText } from '../../node/outputs/junit.ts';
 import { markdownText } from '../../node/outputs/markdown.ts';
-import { attributed } from '../../node/report/impact/reasons.ts';
+import { attributeOutage } from '../../node/report/impact/reasons.ts';
 import { summarySchema } from '../../node/report/schemas/summary.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { encodeWindow } from '../../node/report/window-codec.ts';
 import { openRunFolder } from '../../node/runtime/run-folder.ts';
-import { createSessions, type SessionState, type Sessions } from '../../node/worker/sessions.ts';
+import { createSessionCounters, type SessionCounters, type SessionState } from '../../node/worker/sessions.ts';
 import { renderSummary } from '../../tools/scoreboard/summary.ts';
 import {
   factsOf,
+  injectionOf,
   loadOf,
   nodeOf,
-  playOf,
-  QUIET,
+  type ReportedWindow,
   SECONDS,
-  type Second,
   summaryOf,
-  type Told,
+  type TrafficSecond,
   thresholdOf,
   traffic,
+  UNAFFECTED_PROFILES,
   windowsOf,
 } from '../support/fault-run.ts';
 import { CLEAN_HEALTH } from '../support/windows.ts';
 
-const plays = [playOf('store', 30, 40)];
+const plays = [injectionOf('store', 30, 40)];
 const thresholds = [thresholdOf('fault_recovery{fault:store}', 'max<30s')];
-const calm = traffic('west', 2);
-const planted = (effect: Second, fromS = 32, toS = 46, usual: Second = { mos: 4.3 }): Told[] =>
+const unaffected = traffic('west', 2);
+const planted = (effect: TrafficSecond, fromS = 32, toS = 46, usual: TrafficSecond = { mos: 4.3 }): ReportedWindow[] =>
   traffic('east', 1, (second) => ({ ...usual, ...(second >= fromS && second < toS ? effect : {}) }));
 const impactOf = ({ faults }: Summary, at = 0) => faults!.plays[at]!.impact!;
 const codesOf = ({ verdict }: Summary): string[] => verdict.reasons.map(({ code }) => code);
 
 /** Ten callers in five meetings. Four drop and are rejected once, and three of them reconnect. */
-function callers(): Told[] {
+function callers(): ReportedWindow[] {
   const states = new Array<SessionState>(10).fill('none');
-  let sessions: Sessions | undefined;
+  let sessions: SessionCounters | undefined;
   return windowsOf('east', (second, statistics) => {
-    sessions ??= createSessions('east', statistics.tagged({ group: 'east' }));
+    sessions ??= createSessionCounters('east', statistics.tagged({ group: 'east' }));
     for (const [at, state] of states.entries()) {
       const meeting = 1023 + Math.floor(at / 2);
       const story = { 0: 'up', ...(at < 4 ? { 31: 'lost', 36: 'lost', 43: at < 3 ? 'up' : 'over' } : {}) } as const;
-      const event = story[second as keyof typeof story] as Parameters<Sessions['step']>[1] | undefined;
+      const event = story[second as keyof typeof story] as Parameters<SessionCounters['step']>[1] | undefined;
       if (second === 0) sessions.attend(meeting, 1);
       if (event === 'lost') sessions.hit(meeting);
       if (event !== undefined) states[at] = sessions.step(state, event, second * 1000);
@@ -68,23 +68,23 @@ const scout = windowsOf('db', (second, statistics) => {
 });
 
 describe('damage', () => {
-  it.each(Object.entries(QUIET))('is not detected in noise: %s', (_name, at) => {
+  it.each(Object.entries(UNAFFECTED_PROFILES))('is not detected in noise: %s', (_name, at) => {
     expect(impactOf(summaryOf(traffic('east', 1, at), { plays }))).toMatchObject({ outcome: 'unfelt', recoveryMs: 0, damages: [] });
   });
 
   it.each([
     ['latency', { latencyMs: 400 }],
-    ['errors', { errorShare: 0.2 }],
+    ['errors', { errorRate: 0.2 }],
     ['throughput', { perS: 0 }],
     ['media', { mos: 3 }],
   ])('in %s is detected with its timing and the affected groups', (kind, effect) => {
     const who = { felt: ['east'], spared: ['west'] };
     const times = { firstEffectMs: 2000, damageMs: 14_000, recoveryMs: 6000 };
-    const impact = impactOf(summaryOf([...planted(effect), ...calm], { plays }));
+    const impact = impactOf(summaryOf([...planted(effect), ...unaffected], { plays }));
     expect(impact).toMatchObject({ outcome: 'recovered', ...times, damages: [{ kind }], groups: who, regions: who });
   });
 
-  it.each([{ errorShare: 1 }, { perS: 0 }])('is detected in sparse traffic: %o', (effect) => {
+  it.each([{ errorRate: 1 }, { perS: 0 }])('is detected in sparse traffic: %o', (effect) => {
     const { recoveryMs } = impactOf(summaryOf(planted(effect, 30, 50, { perS: 1 }), { plays }));
     expect(Math.abs(recoveryMs! - 10_000)).toBeLessThanOrEqual(3000);
   });
@@ -96,23 +96,25 @@ describe('damage', () => {
     expect(impactOf(summaryOf(planted({ perS: 0 }, 32, 32 + seconds, { perS: 15 }), { plays })).outcome).toBe(outcome);
   });
 
-  it.each([0, 0.1])('is detected from a single cut request, with a baseline error rate of %d', (errorShare) => {
-    const cut = { ...CUT, group: 'east', count: 1 };
-    const east = traffic('east', 1, () => ({ errorShare })).map(({ node, window }, second) => ({
+  it.each([0, 0.1])('is detected from a single cut request, with a baseline error rate of %d', (errorRate) => {
+    const cut = { ...CONNECTION_CUT, group: 'east', count: 1 };
+    const east = traffic('east', 1, () => ({ errorRate })).map(({ node, window }, second) => ({
       node,
       window: second === 30 ? { ...window, errors: [...window.errors, cut] } : window,
     }));
     const who = { felt: ['east'], spared: ['west'] };
-    const impact = impactOf(summaryOf([...east, ...calm], { plays: [playOf('cut', 30, 30)] }));
+    const impact = impactOf(summaryOf([...east, ...unaffected], { plays: [injectionOf('cut', 30, 30)] }));
     expect(impact).toMatchObject({ outcome: 'recovered', damages: [{ figure: 'cuts/s' }], groups: who, regions: who });
   });
 
   it('is detected in a timeline whose step has doubled', () => {
-    expect(impactOf(summaryOf(planted({ errorShare: 0.5 }), { plays }, 40)).recoveryMs).toBe(6000);
+    expect(impactOf(summaryOf(planted({ errorRate: 0.5 }), { plays }, 40)).recoveryMs).toBe(6000);
   });
 
   it('is attributed to an instantaneous fault even if another starts just after it', () => {
-    const summary = summaryOf(planted({ errorShare: 0.5 }, 30, 35), { plays: [playOf('cut', 30, 30), playOf('store', 30.25, 33)] });
+    const summary = summaryOf(planted({ errorRate: 0.5 }, 30, 35), {
+      plays: [injectionOf('cut', 30, 30), injectionOf('store', 30.25, 33)],
+    });
     expect(impactOf(summary)).toMatchObject({ outcome: 'recovered', recoveryMs: 5000, overlaps: ['store'] });
   });
 
@@ -122,36 +124,38 @@ describe('damage', () => {
 
   it('is attributed to both overlapping faults, to none before or after, and is excluded from later baselines', () => {
     const east = traffic('east', 1, (second) => ((second >= 20 && second < 46) || (second >= 56 && second < 60) ? { latencyMs: 400 } : {}));
-    const { faults } = summaryOf(east, { plays: [playOf('a', 10, 14), playOf('b', 20, 30), playOf('c', 35, 40), playOf('d', 56, 59)] });
+    const { faults } = summaryOf(east, {
+      plays: [injectionOf('a', 10, 14), injectionOf('b', 20, 30), injectionOf('c', 35, 40), injectionOf('d', 56, 59)],
+    });
     expect(faults!.plays.map(({ impact }) => [impact!.recoveryMs, ...impact!.overlaps])).toEqual([[0], [16_000, 'c'], [6000, 'b'], [1000]]);
   });
 
   it.each([
-    ['the damage persists', planted({ errorShare: 0.5 }, 32, SECONDS)],
+    ['the damage persists', planted({ errorRate: 0.5 }, 32, SECONDS)],
     ['no responses arrive', planted({ perS: 0 }, 32, SECONDS)],
-    ['no endpoints remain', traffic('east', 1, (second) => (second < 32 ? {} : second < 35 ? { errorShare: 1 } : { active: 0 }))],
-  ])('fails every recovery threshold when %s', (_name, told) => {
-    const summary = summaryOf(told, { plays, thresholds });
+    ['no endpoints remain', traffic('east', 1, (second) => (second < 32 ? {} : second < 35 ? { errorRate: 1 } : { active: 0 }))],
+  ])('fails every recovery threshold when %s', (_name, windows) => {
+    const summary = summaryOf(windows, { plays, thresholds });
     expect(summary.thresholds).toMatchObject([{ state: 'fail', observed: null, why: 'never recovered' }]);
     expect(summary.verdict.exitCode).toBe(99);
   });
 
   it('is unknown when no load followed the healing', () => {
-    const summary = summaryOf(planted({ mos: 2 }), { plays: [playOf('store', 30, SECONDS + 1)] });
+    const summary = summaryOf(planted({ mos: 2 }), { plays: [injectionOf('store', 30, SECONDS + 1)] });
     expect(impactOf(summary)).toMatchObject({ outcome: 'unknown', recoveryMs: null, groups: { felt: ['east'] } });
   });
 
   it('is unknown without prior load, and then has no samples for thresholds', () => {
-    const summary = summaryOf(calm, { plays: [playOf('store', 1, 9)], thresholds });
+    const summary = summaryOf(unaffected, { plays: [injectionOf('store', 1, 9)], thresholds });
     expect([impactOf(summary).outcome, summary.thresholds[0]!.state]).toEqual(['unknown', 'no-samples']);
   });
 });
 
 describe('a run with callers and a scout', () => {
-  const told = [...callers(), ...calm, ...scout];
+  const windows = [...callers(), ...unaffected, ...scout];
   const limits = { fault_dropped_calls: 'rate<0.5', fault_reconnect: 'max<20s', 'host_cpu{host:db}': 'max<95%' };
   const facts = { plays, thresholds: [...thresholds, ...Object.entries(limits).map((each) => thresholdOf(...each))] };
-  const summary = summaryOf(told, facts);
+  const summary = summaryOf(windows, facts);
 
   it('counts dropped, rejected and reconnected sessions, and their meetings', () => {
     expect(impactOf(summary)).toMatchObject({
@@ -167,13 +171,13 @@ describe('a run with callers and a scout', () => {
   });
 
   it('is independent of window order, and matches the API schema', () => {
-    expect(summaryOf(told.toReversed(), facts)).toEqual(summary);
+    expect(summaryOf(windows.toReversed(), facts)).toEqual(summary);
     expect(summarySchema.parse(summary)).toEqual(summary);
   });
 
   it("does not count the scout's health against the generator", () => {
-    const { hosts, nodes: _, ...rest } = summaryOf([...calm, ...scout.filter((_, at) => at % 7 !== 0)], {});
-    expect(summaryOf(calm, {})).toMatchObject(rest);
+    const { hosts, nodes: _, ...rest } = summaryOf([...unaffected, ...scout.filter((_, at) => at % 7 !== 0)], {});
+    expect(summaryOf(unaffected, {})).toMatchObject(rest);
     expect(hosts).toMatchObject([{ host: 'db', seconds: 60 }]);
   });
 
@@ -182,7 +186,7 @@ describe('a run with callers and a scout', () => {
   });
 
   it('names the fault during which an outage began', () => {
-    const names = [10_000, 31_000, 60_000].map((fromMs) => attributed({ fromMs, toMs: null, failures: 9 }, summary.faults!).fault);
+    const names = [10_000, 31_000, 60_000].map((fromMs) => attributeOutage({ fromMs, toMs: null, failures: 9 }, summary.faults!).fault);
     expect(names).toEqual([undefined, 'store', undefined]);
   });
 
@@ -195,8 +199,8 @@ describe('a run with callers and a scout', () => {
     const path = mkdtempSync(join(tmpdir(), 'quilt-impact-'));
     onTestFinished(() => rmSync(path, { recursive: true }));
     const folder = openRunFolder(path);
-    for (const { node, window } of told) folder.appendWindows(node, [{ number: window.number, payload: encodeWindow(window) }]);
-    folder.writePlays(plays);
+    for (const { node, window } of windows) folder.appendWindows(node, [{ number: window.number, payload: encodeWindow(window) }]);
+    folder.writeInjections(plays);
     folder.close();
     const { regions: _, ...impact } = impactOf(summary);
     expect(await rebuildReport(path)).toMatchObject({ value: { summary: { faults: { plays: [{ impact }] }, hosts: summary.hosts } } });
@@ -206,7 +210,7 @@ describe('a run with callers and a scout', () => {
 });
 
 describe('the verdict', () => {
-  const store = (changes: Partial<Play>, host = {}): Play => playOf('store', 30, 40, changes, host);
+  const store = (changes: Partial<Injection>, host = {}): Injection => injectionOf('store', 30, 40, changes, host);
   const settled = (isSteady: boolean) => ({ settled: { isSteady, atSwarmMs: 0, why: 'errors' } });
   const refused = { state: 'refused', appliedSwarmMs: null, why: 'not allowed' };
 
@@ -225,15 +229,15 @@ describe('the verdict', () => {
   });
 
   it('passes a search that finds a limit', () => {
-    const rounds = [playOf('s', 10, 15, { round: 1, ...settled(true) }), playOf('s', 30, 40, { round: 2, ...settled(false) })];
+    const rounds = [injectionOf('s', 10, 15, { round: 1, ...settled(true) }), injectionOf('s', 30, 40, { round: 2, ...settled(false) })];
     const message = 's: the service recovered from 5 s on 1 host, but not from 10 s on 1 host';
-    expect(summaryOf(calm, { plays: rounds }).verdict).toMatchObject({ exitCode: 0, reasons: [{ message }] });
+    expect(summaryOf(unaffected, { plays: rounds }).verdict).toMatchObject({ exitCode: 0, reasons: [{ message }] });
   });
 
   it('ranks a stuck fault first, and prints its commands in full', () => {
     const command = `nft delete table inet quilt_${'3f'.repeat(40)}`;
     const stuck = store({}, { state: 'stuck', healedSwarmMs: null, why: 'busy', commands: [command] });
-    const summary = summaryOf(calm, { plays: [stuck], faultsNotReverted: 1, end: 'internal-fault' });
+    const summary = summaryOf(unaffected, { plays: [stuck], faultsNotReverted: 1, end: 'internal-fault' });
     expect([summary.verdict.exitCode, ...codesOf(summary)]).toEqual([114, 'fault-stuck', 'internal-fault']);
     const [, first, second] = renderSummary(summary, { color: true, columns: 64 });
     expect(first).toContain('\u001b[31mSTILL BROKEN: store on db');
@@ -241,7 +245,7 @@ describe('the verdict', () => {
   });
 
   it('excuses only the unstarted arrivals that were due on the node that a fault killed', () => {
-    const plays = [playOf('gone', 10, 10, { type: 'lose-node' }, { node: 'east', name: 'east' })];
+    const plays = [injectionOf('gone', 10, 10, { type: 'lose-node' }, { node: 'east', name: 'east' })];
     const codesWith = (livesLostOnPurpose: number): string[] => {
       const groups = [{ group: 'east', type: 'http', livesDue: 100, livesLostOnPurpose, activePeakPlanned: 40 }];
       return codesOf(summaryOf(planted({}, 10, 22), { nodes: [nodeOf('east', 'lost')], groups, plays }));
@@ -257,7 +261,7 @@ describe('the verdict', () => {
       groups: [{ group: 'east', type: 'http', livesDue: 0, activePeakPlanned: 40 }],
       plannedCurve: { stepMs: 1000, total: [], groups: [{ name: 'east', active: new Array(SECONDS).fill(40) }] },
     };
-    const lose = [playOf('gone', 10, 10, { type: 'lose-node' }, { node: 'east', name: 'east' })];
+    const lose = [injectionOf('gone', 10, 10, { type: 'lose-node' }, { node: 'east', name: 'east' })];
     const holed = planted({ endpoints: 0 }, 10, 22);
     expect(summaryOf(holed, facts).verdict.verdict).toBe('tainted');
     expect(codesOf(summaryOf(holed, { ...facts, plays: lose }))).toEqual(['lost-on-purpose', 'no-thresholds']);

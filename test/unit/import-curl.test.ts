@@ -3,10 +3,10 @@
 
 import { describe, expect, it } from 'vitest';
 import { importScenario } from '../../scenarios/import-scenario.ts';
-import { imported, requestsOf, type Sent } from '../support/imported.ts';
+import { imported, type RenderedImportRequest, requestsOf } from '../support/imported.ts';
 
 /** Describes a request as its method and URL, its headers as `name: value`, and finally its body. */
-const said = ({ method, origin, path, headers, body }: Sent): string[] => [
+const describeRequest = ({ method, origin, path, headers, body }: RenderedImportRequest): string[] => [
   `${method} ${origin}${path}`,
   ...Object.entries(headers)
     .filter(([name]) => name !== 'user-agent' || headers[name] !== 'quilt-swarm')
@@ -52,7 +52,7 @@ describe('a hand-written command', () => {
   ])('%s', (command, ...wanted) => {
     const [request, ...others] = requestsOf(imported(command));
     expect(others).toEqual([]);
-    expect(said(request as Sent)).toEqual(wanted);
+    expect(describeRequest(request as RenderedImportRequest)).toEqual(wanted);
   });
 
   it('sends forms with files', () => {
@@ -223,7 +223,7 @@ describe('a command copied from a browser', () => {
     ],
   ])('%s', (_, command, wanted) => {
     const [request] = requestsOf(imported(command));
-    expect(said(request as Sent)).toEqual(wanted);
+    expect(describeRequest(request as RenderedImportRequest)).toEqual(wanted);
   });
 
   it('a JSON body for Windows, with newlines and backslashes', () => {

@@ -3,23 +3,23 @@
 
 import { describe, expect, it } from 'vitest';
 import { importScenario } from '../../scenarios/import-scenario.ts';
-import { type Exchange, harOf } from '../support/har.ts';
+import { type HarExchange, harOf } from '../support/har.ts';
 import { imported, requestsOf } from '../support/imported.ts';
 
 const SITE = 'https://shop.example.com';
-const from = (exchanges: readonly Exchange[], keep: readonly string[] = []) => imported(harOf(exchanges), { name: 'visit.har', keep });
-const sent = (exchanges: readonly Exchange[], captured: Record<string, string> = {}): string[] =>
+const from = (exchanges: readonly HarExchange[], keep: readonly string[] = []) => imported(harOf(exchanges), { name: 'visit.har', keep });
+const sent = (exchanges: readonly HarExchange[], captured: Record<string, string> = {}): string[] =>
   requestsOf(from(exchanges), captured).map(({ method, origin, path, body = '' }) =>
     `${method} ${origin.replace(SITE, '')}${path} ${body}`.trim(),
   );
 
 describe('a recorded visit', () => {
-  const visit: Exchange[] = [
+  const visit: HarExchange[] = [
     { url: `${SITE}/`, kind: 'document' },
     { url: `${SITE}/app.js`, kind: 'script', type: 'text/javascript' },
     { url: `${SITE}/logo`, type: 'image/png' },
     { url: 'https://api.example.com/cart', method: 'OPTIONS', kind: 'preflight' },
-    { url: 'https://api.example.com/cart', answer: {} },
+    { url: 'https://api.example.com/cart', response: {} },
     { url: 'https://counter.example.net/hit?x=1', method: 'POST' },
     { url: 'data:text/plain,x' },
     { url: 'wss://shop.example.com/live?token=1', kind: 'websocket', status: 101 },
@@ -84,24 +84,24 @@ it('keeps the headers that matter to an application, and writes shared ones once
 
 describe('a WebSocket', () => {
   const room = 'wss://shop.example.com/rooms/r1?token=t-4711-x';
-  const join: Exchange[] = [
-    { url: `${SITE}/api/login`, post: { user: 'ann' }, answer: { token: 'k-1234-abcd' } },
+  const join: HarExchange[] = [
+    { url: `${SITE}/api/login`, post: { user: 'ann' }, response: { token: 'k-1234-abcd' } },
     { url: `${SITE}/api/news` },
     {
       url: `${SITE}/api/rooms/r1`,
       post: {},
       headers: { authorization: 'Bearer k-1234-abcd' },
-      answer: { roomUrl: room, key: 'key-99-key' },
+      response: { roomUrl: room, key: 'key-99-key' },
     },
   ];
-  const open = (url: string, said: readonly string[] = [], headers = {}): Exchange => ({
+  const open = (url: string, sentMessages: readonly string[] = [], headers = {}): HarExchange => ({
     url,
     kind: 'websocket',
     status: 101,
-    said,
+    sentMessages,
     headers,
   });
-  const behaviorOf = (exchanges: readonly Exchange[]) => from(exchanges).scenario.groups[1]?.behavior;
+  const behaviorOf = (exchanges: readonly HarExchange[]) => from(exchanges).scenario.groups[1]?.behavior;
 
   it('becomes a group that logs in and sends the opening messages', () => {
     const socket = open(room, ['{"type":"hello","key":"key-99-key"}', 'hi', 'later'], { origin: SITE, 'sec-websocket-protocol': 'a, b' });
@@ -139,7 +139,7 @@ describe('a WebSocket', () => {
 });
 
 it('identical consecutive requests become one request with repeat', () => {
-  const poll: Exchange = { url: `${SITE}/news`, afterMs: 1000 };
+  const poll: HarExchange = { url: `${SITE}/news`, afterMs: 1000 };
   const { options } = from([{ url: `${SITE}/` }, poll, poll, poll, { url: `${SITE}/end`, afterMs: 1000 }]);
   expect(options.requests.map(({ url, repeat }) => `${url} ${repeat}`)).toEqual(['/ 1', '/news 3', '/end 1']);
 });
@@ -147,9 +147,9 @@ it('identical consecutive requests become one request with repeat', () => {
 it("keeps the user's think times, but not the page's own delays", () => {
   const { options } = from([
     { url: `${SITE}/` },
-    { url: `${SITE}/late.css`, tookMs: 900 },
-    { url: `${SITE}/live`, kind: 'websocket', status: 101, overlaps: true, tookMs: 9000 },
-    { url: `${SITE}/events`, type: 'text/event-stream', status: 0, overlaps: true, tookMs: 9000 },
+    { url: `${SITE}/late.css`, durationMs: 900 },
+    { url: `${SITE}/live`, kind: 'websocket', status: 101, overlaps: true, durationMs: 9000 },
+    { url: `${SITE}/events`, type: 'text/event-stream', status: 0, overlaps: true, durationMs: 9000 },
     { url: `${SITE}/a`, afterMs: 2137 },
     { url: `${SITE}/b`, afterMs: 90 },
     { url: `${SITE}/c`, afterMs: 17_310 },
@@ -161,7 +161,10 @@ it("keeps the user's think times, but not the page's own delays", () => {
 });
 
 describe('redirects', () => {
-  const to = (location: string): Pick<Exchange, 'status' | 'answerHeaders'> => ({ status: 302, answerHeaders: [['location', location]] });
+  const to = (location: string): Pick<HarExchange, 'status' | 'responseHeaders'> => ({
+    status: 302,
+    responseHeaders: [['location', location]],
+  });
   it('are followed by the client, and not requested twice', () => {
     const exchanges = [
       { url: `${SITE}/login`, post: 'a=b', ...to('/home') },
@@ -206,8 +209,11 @@ describe('redirects', () => {
 });
 
 describe('the expected status', () => {
-  const to = (location: string): Pick<Exchange, 'status' | 'answerHeaders'> => ({ status: 302, answerHeaders: [['location', location]] });
-  const expectations = (exchanges: readonly Exchange[]): unknown[] => {
+  const to = (location: string): Pick<HarExchange, 'status' | 'responseHeaders'> => ({
+    status: 302,
+    responseHeaders: [['location', location]],
+  });
+  const expectations = (exchanges: readonly HarExchange[]): unknown[] => {
     const { options } = from(exchanges);
     return [options.expect, ...options.requests.map(({ expect: statuses }) => statuses)];
   };
@@ -229,8 +235,8 @@ describe('the expected status', () => {
     expect(expectations([{ url: `${SITE}/`, status: 0 }])).toEqual([[[200, 399]], undefined]);
   });
 
-  const ask = (post: object, answer: object = { data: {} }): Exchange => ({ url: `${SITE}/graphql`, post, answer });
-  it.each<[string, Exchange, string, string?]>([
+  const ask = (post: object, response: object = { data: {} }): HarExchange => ({ url: `${SITE}/graphql`, post, response });
+  it.each<[string, HarExchange, string, string?]>([
     ['GraphQL with an operation name', ask({ query: 'query Cart($id: ID!) { cart(id: $id) { id } }' }), 'POST /graphql Cart', '$.errors'],
     ['GraphQL without a name', ask({ query: '# all\n{ users { id } }' }), 'POST /graphql users', '$.errors'],
     ['a persisted GraphQL query', ask({ operationName: 'Cart', extensions: {} }), 'POST /graphql Cart', '$.errors'],
@@ -248,31 +254,35 @@ describe('the expected status', () => {
 
 describe('values from a response', () => {
   const TOKEN = 'eyJhbGciOi.J9.4711';
-  const use = (headers: Record<string, string> = { authorization: `Bearer ${TOKEN}` }): Exchange => ({ url: `${SITE}/me`, headers });
-  const capturesOf = (exchanges: readonly Exchange[]): unknown[] => from(exchanges).options.requests.map(({ captures }) => captures);
+  const use = (headers: Record<string, string> = { authorization: `Bearer ${TOKEN}` }): HarExchange => ({ url: `${SITE}/me`, headers });
+  const capturesOf = (exchanges: readonly HarExchange[]): unknown[] => from(exchanges).options.requests.map(({ captures }) => captures);
 
-  it.each<[string, Exchange, object]>([
-    ['JSON', { url: `${SITE}/login`, answer: { data: [{ 'access token': TOKEN }] } }, { access_token: '$.data[0]["access token"]' }],
-    ['a header', { url: `${SITE}/login`, answerHeaders: [['X-Token', TOKEN]] }, { x_token: { header: 'x-token' } }],
+  it.each<[string, HarExchange, object]>([
+    ['JSON', { url: `${SITE}/login`, response: { data: [{ 'access token': TOKEN }] } }, { access_token: '$.data[0]["access token"]' }],
+    ['a header', { url: `${SITE}/login`, responseHeaders: [['X-Token', TOKEN]] }, { x_token: { header: 'x-token' } }],
     [
       'a header with a scheme',
-      { url: `${SITE}/login`, answerHeaders: [['Authorization', `Bearer ${TOKEN}`]] },
+      { url: `${SITE}/login`, responseHeaders: [['Authorization', `Bearer ${TOKEN}`]] },
       { authorization: { header: 'authorization', regex: 'Bearer (\\S+)' } },
     ],
     [
       'a cookie',
-      { url: `${SITE}/login`, answerHeaders: [['set-cookie', `t=${TOKEN}; Path=/`]] },
+      { url: `${SITE}/login`, responseHeaders: [['set-cookie', `t=${TOKEN}; Path=/`]] },
       { t: { header: 'set-cookie', regex: '(?:^|, )t=([^;]+)' } },
     ],
-    ['a script', { url: `${SITE}/login`, answer: `<script>let csrfToken = "${TOKEN}"` }, { csrfToken: { regex: 'csrfToken = "([^"]+)' } }],
+    [
+      'a script',
+      { url: `${SITE}/login`, response: `<script>let csrfToken = "${TOKEN}"` },
+      { csrfToken: { regex: 'csrfToken = "([^"]+)' } },
+    ],
     [
       'a meta tag',
-      { url: `${SITE}/login`, answer: `<meta name="csrf-token" content="${TOKEN}">` },
+      { url: `${SITE}/login`, response: `<meta name="csrf-token" content="${TOKEN}">` },
       { csrf_token: { regex: 'name="csrf-token"[^>]*?\\scontent="([^"]*)' } },
     ],
     [
       'a form field',
-      { url: `${SITE}/login`, answer: `<input value='${TOKEN}' type=hidden name=_t>` },
+      { url: `${SITE}/login`, response: `<input value='${TOKEN}' type=hidden name=_t>` },
       { _t: { regex: "value='([^']*)[^>]*?\\sname=_t" } },
     ],
   ])('%s', (_, login, captures) => {
@@ -281,8 +291,8 @@ describe('values from a response', () => {
 
   it('are reused in paths, queries, forms, JSON and text', () => {
     const item = { id: 8, key: 'k-1234-xyz' };
-    const exchanges: Exchange[] = [
-      { url: `${SITE}/api/items`, answer: { page: 8, items: [{ id: 7 }, item] } },
+    const exchanges: HarExchange[] = [
+      { url: `${SITE}/api/items`, response: { page: 8, items: [{ id: 7 }, item] } },
       { url: `${SITE}/api/items/8?key=${item.key}&page=8` },
       { url: `${SITE}/api/orders`, post: { item_id: 8, page: 8, note: item.key } },
       { url: `${SITE}/old`, post: `item_id=8&key=${item.key}&n=8` },
@@ -299,7 +309,7 @@ describe('values from a response', () => {
 
   it('are not captured if the user sent them first', () => {
     const exchanges = [
-      { url: `${SITE}/search?q=room-4711-b`, answer: { query: 'room-4711-b' } },
+      { url: `${SITE}/search?q=room-4711-b`, response: { query: 'room-4711-b' } },
       { url: `${SITE}/search?q=room-4711-b&page=2` },
     ];
     expect(capturesOf(exchanges)).toEqual([{}, {}]);
@@ -326,7 +336,11 @@ it('an idempotency key is omitted with a note', () => {
 });
 
 it('enables cookies if the recording has some, and sends preexisting ones unchanged', () => {
-  const cookie = (value: string): Exchange => ({ url: `${SITE}/`, headers: { cookie: value }, answerHeaders: [['set-cookie', 'own=1']] });
+  const cookie = (value: string): HarExchange => ({
+    url: `${SITE}/`,
+    headers: { cookie: value },
+    responseHeaders: [['set-cookie', 'own=1']],
+  });
   const { options, scenario, notes } = from([cookie('sid=abc; _ga=1'), cookie('sid=abc; own=1')]);
   expect([options.cookies, options.headers, scenario.variables]).toEqual([true, { cookie: 'sid=abc' }, { cookie: 'sid=abc' }]);
   expect(notes[1]).toContain('starts logged in');
@@ -334,7 +348,7 @@ it('enables cookies if the recording has some, and sends preexisting ones unchan
 });
 
 it('a long journey is split into lists, and truncated if it exceeds the scenario size limit', () => {
-  const many = (count: number, post?: object): Exchange[] =>
+  const many = (count: number, post?: object): HarExchange[] =>
     Array.from({ length: count }, (_, at) => ({ url: `${SITE}/p/a${at}`, ...(post && { post }) }));
   const { options } = from(many(450));
   expect(options.requests.map(({ requests }) => requests?.length)).toEqual([200, 200, 50]);
@@ -539,7 +553,7 @@ describe('files', () => {
   });
   it('are read despite extremely long words, tags and quotes', () => {
     const pages = ['a'.repeat(1e6), '<input'.repeat(1e5), 'token="'.repeat(1e5), '<input name=a value=1>'.repeat(1e5)];
-    expect(from(pages.map((answer) => ({ url: `${SITE}/`, answer }))).options.requests).toMatchObject([{ repeat: 4 }]);
+    expect(from(pages.map((response) => ({ url: `${SITE}/`, response }))).options.requests).toMatchObject([{ repeat: 4 }]);
   });
   it('are rejected if they are not HAR or are empty', () => {
     expect(problemOf('<html>')).toEqual(['is not a HAR file: it has no log.entries']);

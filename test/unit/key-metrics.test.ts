@@ -5,11 +5,11 @@ import { describe, expect, it } from 'vitest';
 import { plannedFromCurve } from '../../node/plan/planned.ts';
 import { keyMetrics, liveKeyMetrics } from '../../node/report/key-metrics.ts';
 import { REQUEST_SERIES } from '../../node/report/request-series.ts';
-import type { BoardView, MetricSummary, RequestSummary, Summary, TimelineMetric } from '../../node/report/summary-types.ts';
+import type { DashboardView, MetricSummary, RequestSummary, Summary, TimelineMetric } from '../../node/report/summary-types.ts';
 import { targetAddresses, targetsText } from '../../node/report/target-addresses.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry.ts';
 import { valueScale } from '../../tools/console/page/src/chart-init.ts';
-import { ALL, History } from '../../tools/console/page/src/history.ts';
+import { ALL_GROUPS_KEY, TimelineStore } from '../../tools/console/page/src/history.ts';
 import { throughputCharts } from '../../tools/console/page/src/throughput-chart.ts';
 import { createDemoFeed } from '../support/console-demo/feed.ts';
 
@@ -77,7 +77,7 @@ describe('the key metrics of a finished run', () => {
 
 describe('the key metrics of a live run', () => {
   const { total: _total, ...board } = createDemoFeed({ seed: 1, nodes: 3, totalS: 60 }).state(30, 0, 1).board;
-  const live = (fields: Partial<typeof board> & Pick<BoardView, 'total'>): string[] =>
+  const live = (fields: Partial<typeof board> & Pick<DashboardView, 'total'>): string[] =>
     liveKeyMetrics({ ...board, ...fields }).map(({ label, value }) => `${label}: ${value}`);
 
   it('are those of all requests in the last seconds', () => {
@@ -125,7 +125,7 @@ describe('the throughput chart', () => {
     { metric: 'ws_rtt_answered', group: 'chat', kind: 'rate', perS: [4, 4, 4], share: [1, 0.75, 1] },
     { metric: 'rtp_mos', group: 'media', kind: 'trend', perS: [1, 1, 1] },
   ];
-  const history = new History();
+  const history = new TimelineStore();
   const timeline = { timelineVersion: 1, stepMs: 1000, atMs: [0, 1000, 2000], groups: [], metrics } as const;
   history.apply({ type: 'timeline', isWhole: true, timeline, heat: [] });
   const lines = (group: string): string[] =>
@@ -133,7 +133,7 @@ describe('the throughput chart', () => {
 
   it('counts requests with and without a response, and failures', () => {
     expect(lines('web')).toEqual(['requests 8 8 0', 'failed 0 4 0']);
-    expect(lines(ALL)).toEqual(['requests 12 12 4', 'failed 0 5 0']);
+    expect(lines(ALL_GROUPS_KEY)).toEqual(['requests 12 12 4', 'failed 0 5 0']);
   });
 
   it('is absent for a group without requests', () => {

@@ -1,7 +1,7 @@
 // Tests thresholds that select nodes by region or provider.
 
 import { describe, expect, it } from 'vitest';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
 import { labelSelectors } from '../../node/report/places.ts';
 import { evaluateThresholds } from '../../node/report/threshold-eval.ts';
 import { parsed, problemLines } from '../support/scenarios.ts';
@@ -25,14 +25,14 @@ const NODES = {
   loser: { labels: { vendor: 'aws', region: 'us' }, ms: 9000, claim: 'lost' },
 };
 
-function judge(selector: string, expression: string) {
+function evaluate(selector: string, expression: string) {
   const { thresholds } = parsed(scenario(`'${selector}': '${expression}'`));
   const selectors = labelSelectors(thresholds, [{ type: 'http', metrics }]);
   const labelsOf = (node: string) => NODES[node as keyof typeof NODES].labels;
   const places = { labelsOf, isKept: () => false, selectors: () => selectors };
   const aggregate = createAggregate({ isWinner: (claimId) => claimId !== 'lost', places });
   for (const [node, { ms, claim }] of Object.entries(NODES))
-    absorb(aggregate, node, makeWindow({ number: 1, durations: { viewers: [ms] }, load: [{ active: 1, claims: [claim] }] }));
+    addWindowToAggregate(aggregate, node, makeWindow({ number: 1, durations: { viewers: [ms] }, load: [{ active: 1, claims: [claim] }] }));
   return evaluateThresholds(aggregate, thresholds, { elapsedMs: 1000, metrics })[0];
 }
 
@@ -44,11 +44,11 @@ describe('a threshold on node labels', () => {
     ['http_req_duration{region:eu,name:other}', 'max<100', 'no-samples', null],
     ['http_reqs{region:eu}', 'count==0', 'pass', 0],
   ])('%s %s is %s', (selector, expression, state, observed) => {
-    expect(judge(selector, expression)).toMatchObject({ state, observed });
+    expect(evaluate(selector, expression)).toMatchObject({ state, observed });
   });
 
   it('does not pass when no node has the label', () => {
-    expect(judge('http_reqs{region:ue}', 'count==0')).toMatchObject({ state: 'no-samples', why: 'no node with these labels had load' });
+    expect(evaluate('http_reqs{region:ue}', 'count==0')).toMatchObject({ state: 'no-samples', why: 'no node with these labels had load' });
   });
 
   it("gives precedence to a group's tag of the same name", () => {

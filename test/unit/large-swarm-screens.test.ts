@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import type { NodeSummary } from '../../node/report/summary-types.ts';
 import { type StatusNode, withSilenceWarning } from '../../node/runtime/node-status.ts';
 import { findNodes, roleText, sortNodes } from '../../tools/console/page/src/node-rows.ts';
-import { renderBoard, renderPlain } from '../../tools/scoreboard/board.ts';
+import { renderDashboard, renderPlain } from '../../tools/scoreboard/board.ts';
 import { statusNodeLines } from '../../tools/scoreboard/status-nodes.ts';
 import { createStyle } from '../../tools/scoreboard/style.ts';
 import { renderSummary } from '../../tools/scoreboard/summary.ts';
@@ -68,7 +68,7 @@ it('the live view warns that its metrics may be stale while no coordinator is re
   const { board } = feed.state(300, 0, 1);
   const silent = withSilenceWarning(board, 41_600);
   const warning = '! no coordinator with a majority is reachable; these metrics may be out of date';
-  expect(renderBoard(silent, { columns: 80, rows: 24 }, style)).toContain(` ${warning}`);
+  expect(renderDashboard(silent, { columns: 80, rows: 24 }, style)).toContain(` ${warning}`);
   expect(renderPlain(silent)).toContain(warning);
   expect(withSilenceWarning(board, 0)).toBe(board);
 });
@@ -76,7 +76,7 @@ it('the live view warns that its metrics may be stale while no coordinator is re
 it('the live view names the voters and marks a lost one', () => {
   const { board } = feed.state(300, 0, 1);
   const voters = board.voters?.map((voter, index) => ({ ...voter, isLive: index !== 2 }));
-  const lines = renderBoard({ ...board, voters }, { columns: 80, rows: 24 }, style);
+  const lines = renderDashboard({ ...board, voters }, { columns: 80, rows: 24 }, style);
   expect(lines).toContain(' voters 4/5: node-1 (coordinator), node-4, node-54 (lost), node-104, node-154');
   expect(lines.length).toBeLessThanOrEqual(24);
 });

@@ -4,26 +4,26 @@
 import { describe, expect, it } from 'vitest';
 import { DelayLine } from '../../node/media/delay-line.ts';
 import { createMediaEngine } from '../../node/media/engine.ts';
-import { Mile } from '../../node/media/mile.ts';
-import { Lane } from '../../node/media/mile-lane.ts';
-import { Way } from '../../node/media/mile-way.ts';
+import { ImpairedLink } from '../../node/media/mile.ts';
+import { ImpairedDirection } from '../../node/media/mile-lane.ts';
+import { ImpairedPath } from '../../node/media/mile-way.ts';
 import type { PacketNetwork } from '../../node/media/packet-batch.ts';
-import { mixShape } from '../../node/plan/impairment.ts';
-import { placesOf } from '../../node/plan/trouble.ts';
+import { impairmentMixSchema } from '../../node/plan/impairment.ts';
+import { endpointRanker } from '../../node/plan/trouble.ts';
 import { tone } from '../support/media-lab.ts';
-import { keepSeries } from '../support/media-series.ts';
-import { createStillNetwork } from '../support/still-network.ts';
+import { createRecordingSeries } from '../support/media-series.ts';
+import { createManualNetwork } from '../support/still-network.ts';
 
 const LOST = -1;
-const laneOf = (written: unknown, seed = 1): Lane => new Lane(mixShape.parse(written)[0]!.up!, seed);
-const fatesOf = (lane: Lane, count: number, everyMs = 20): number[] =>
+const laneOf = (written: unknown, seed = 1): ImpairedDirection => new ImpairedDirection(impairmentMixSchema.parse(written)[0]!.up!, seed);
+const fatesOf = (lane: ImpairedDirection, count: number, everyMs = 20): number[] =>
   Array.from({ length: count }, (_, at) => (lane.pass(at * everyMs, 172) === 0 ? LOST : lane.dueMs));
 const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
 const expectNear = (value: number, asked: number, off = 0.05): void => expect(Math.abs(value / asked - 1), `${value}`).toBeLessThan(off);
 
 describe('the configuration', () => {
   it('lets explicit values override the preset, and per-direction values override both', () => {
-    expect(mixShape.parse({ preset: '3g', bandwidth: '1Mbit', loss: '4%', down: { loss: '0%' } })).toMatchObject([
+    expect(impairmentMixSchema.parse({ preset: '3g', bandwidth: '1Mbit', loss: '4%', down: { loss: '0%' } })).toMatchObject([
       { name: '3g', share: 1, up: { loss: 0.04, rateBps: 1e6, delayMs: 100 }, down: { loss: 0, rateBps: 1e6 } },
     ]);
   });
@@ -33,12 +33,12 @@ describe('the configuration', () => {
     [{ delay: '10ms', jitter: '20ms' }, 'needs at least as much delay'],
     [[{ preset: '3g' }, { preset: '4g', share: '5%' }], 'add up to 105%'],
     [{ name: 'clean', loss: '1%' }, 'is already in use'],
-  ])('rejects %j', (written, words) => expect(mixShape.safeParse(written).error?.message).toContain(words));
+  ])('rejects %j', (written, words) => expect(impairmentMixSchema.safeParse(written).error?.message).toContain(words));
 
   it('matches a percentage closely with few endpoints, and a fault hits its percentage of each network', () => {
     for (let seed = 0; seed < 20; seed++) {
-      const inMix = placesOf('mix', seed, 0);
-      const inFault = placesOf('fault', seed, 0);
+      const inMix = endpointRanker('mix', seed, 0);
+      const inFault = endpointRanker('fault', seed, 0);
       const onWifi = [...Array(1000).keys()].filter((index) => inMix(index) < 0.05);
       expect(Math.abs(onWifi.filter((index) => index < 100).length - 5)).toBeLessThanOrEqual(2);
       expectNear(onWifi.filter((index) => inFault(index) < 0.5).length, 25, 0.3);
@@ -67,10 +67,10 @@ describe('a lane', () => {
 
 describe('the delay line', () => {
   it('delivers datagrams of all sizes intact and in order, even after a stall', () => {
-    const network = createStillNetwork();
+    const network = createManualNetwork();
     let nowMs = 0;
     const arrived: string[] = [];
-    const way = new Way(new DelayLine(network, () => nowMs), 'down', 0, (packet, length) =>
+    const way = new ImpairedPath(new DelayLine(network, () => nowMs), 'down', 0, (packet, length) =>
       arrived.push(Buffer.from(packet.head(length)).toString()),
     );
     const lane = laneOf({ delay: '50ms', jitter: '50ms' });
@@ -85,17 +85,17 @@ describe('the delay line', () => {
   });
 
   it('has a size limit, and taints the run on overflow', () => {
-    const line = new DelayLine(createStillNetwork(), () => 0);
-    const taker = { batch: 0, take() {} };
+    const line = new DelayLine(createManualNetwork(), () => 0);
+    const taker = { batch: 0, deliver() {} };
     let held = 0;
-    while (line.maybeHold(taker, 0, 0, 0, { dueMs: 100 })) held++;
+    while (line.tryEnqueue(taker, 0, 0, 0, { dueMs: 100 })) held++;
     expect([held, line.takeTaint(), line.takeTaint()]).toEqual([2 ** 20, expect.stringContaining('impaired'), null]);
   });
 });
 
 /** Sets up one stream against a zero-latency echo. */
 async function echoedCall(isSecure = false) {
-  const still = createStillNetwork();
+  const still = createManualNetwork();
   let nowMs = 0;
   const timers: { atMs: number; callback: () => void }[] = [];
   const wire: Uint8Array[] = [];
@@ -115,9 +115,9 @@ async function echoedCall(isSecure = false) {
   const taints: unknown[] = [];
   const note = (reason: unknown): void => void taints.push(reason);
   const engine = createMediaEngine({ nowMs: () => nowMs, network, random: () => 0.5, health: { taint: note, socketDrops: note } });
-  const mile = new Mile({ nowMs: () => nowMs, at: (atMs, callback) => timers.push({ atMs, callback }) as never }, 7);
+  const impairedLink = new ImpairedLink({ nowMs: () => nowMs, at: (atMs, callback) => timers.push({ atMs, callback }) as never }, 7);
   const port = await engine.openPort({ host: '127.0.0.1', isMuxed: true });
-  const series = keepSeries();
+  const series = createRecordingSeries();
   const digits: string[] = [];
   const key = { suite: 'AES_CM_128_HMAC_SHA1_80', keyAndSalt: new Uint8Array(30) } as const;
   const stream = engine.openStream({
@@ -134,7 +134,7 @@ async function echoedCall(isSecure = false) {
     dtmfPayloadType: 101,
     srtp: isSecure ? { send: key, receive: key } : null,
     series,
-    mile,
+    impairedLink,
     onDtmf: (digit) => digits.push(digit),
   });
   const pass = (ms: number): void => {
@@ -146,7 +146,7 @@ async function echoedCall(isSecure = false) {
     }
     engine.flush();
   };
-  return { mile, stream, series, taints, digits, wire, pass };
+  return { mile: impairedLink, stream, series, taints, digits, wire, pass };
 }
 
 describe('a stream behind an impaired link', () => {
@@ -157,7 +157,7 @@ describe('a stream behind an impaired link', () => {
     ['down', true],
   ])('measures %s impairments (SRTP: %s) without counting them as send lateness', async (direction, isSecure) => {
     const { mile, stream, series, taints, digits, pass } = await echoedCall(isSecure);
-    mile.set(mixShape.parse({ [direction]: { loss: '20%', delay: '100ms', jitter: '9ms' } }));
+    mile.set(impairmentMixSchema.parse({ [direction]: { loss: '20%', delay: '100ms', jitter: '9ms' } }));
     pass(100_000);
     stream.sendDtmf('47');
     pass(1000);
@@ -171,7 +171,7 @@ describe('a stream behind an impaired link', () => {
 
   it('combines two impairments', async () => {
     const { mile, stream, pass } = await echoedCall();
-    mile.set([...mixShape.parse({ down: { reorder: '5%' } }), ...mixShape.parse({ down: { duplicate: '10%' } })]);
+    mile.set([...impairmentMixSchema.parse({ down: { reorder: '5%' } }), ...impairmentMixSchema.parse({ down: { duplicate: '10%' } })]);
     pass(100_000);
     expectNear(stream.totals().reordered, 250, 0.2);
     expectNear(stream.totals().duplicates, 500, 0.1);
@@ -179,7 +179,7 @@ describe('a stream behind an impaired link', () => {
 
   it('heals without loss or reordering', async () => {
     const { mile, stream, pass } = await echoedCall();
-    mile.set(mixShape.parse({ delay: '1s' }));
+    mile.set(impairmentMixSchema.parse({ delay: '1s' }));
     pass(3000);
     mile.set([]);
     pass(2000);
@@ -189,7 +189,7 @@ describe('a stream behind an impaired link', () => {
 
   it.each([false, true])('sends BYE unless the link is cut (%s), and receives nothing afterward', async (isCut) => {
     const { mile, stream, series, wire, pass } = await echoedCall();
-    mile.set(mixShape.parse({ delay: '100ms' }));
+    mile.set(impairmentMixSchema.parse({ delay: '100ms' }));
     pass(1000);
     mile.isCut = isCut;
     const { packetsReceived } = stream.close();

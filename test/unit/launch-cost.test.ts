@@ -3,7 +3,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { parseLaunchRequests } from '../../bootstrap/launch-request.ts';
-import { refusedByCost } from '../../bootstrap/prices.ts';
+import { checkCostLimit } from '../../bootstrap/prices.ts';
 import { costLines, costOfLaunch, type LaunchLimits } from '../../node/commands/parts/launch-cost.ts';
 import { readScenario } from '../../node/commands/parts/read-scenario.ts';
 import { makePlan } from '../../node/plan/plan.ts';
@@ -65,11 +65,11 @@ describe('the cost of a launch', () => {
     const free = costOf(EIGHT);
     const limit = ((free.estimate.lateUsd ?? 0) + (free.estimate.worstUsd ?? 0)) / 2;
     const bound = costOf(EIGHT, { maxCostUsd: limit });
-    expect(refusedByCost(bound.estimate, limit)).toEqual([]);
+    expect(checkCostLimit(bound.estimate, limit)).toEqual([]);
     expect(bound.estimate.worstUsd).toBeLessThanOrEqual(limit);
     expect(bound.estimate.worstUsd).toBeGreaterThan(limit * 0.98);
     expect(bound.lifeMs).toBeLessThan(free.lifeMs);
-    expect(refusedByCost(bound.estimate, free.estimate.totalUsd)).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
+    expect(checkCostLimit(bound.estimate, free.estimate.totalUsd)).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
   });
 
   it('decreases with shorter run and join time limits', () => {

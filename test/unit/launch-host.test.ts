@@ -14,9 +14,9 @@ it.each([
   // Names that only start like a loopback address.
   ['127.example.org', '127.example.org', '/dns/127.example.org', '0.0.0.0', false],
   ['localhost.example.org', 'localhost.example.org', '/dns/localhost.example.org', '0.0.0.0', false],
-])('%s', (text, inUrl, inMesh, anywhere, isLoopback) => {
-  expect(parseHost(text)).toMatchObject({ inUrl, inMesh, anywhere, isLoopback });
-  expect(URL.parse(`http://${inUrl}:4002/x`)?.port).toBe('4002');
+])('%s', (text, urlHost, multiaddrPrefix, listenHost, isLoopback) => {
+  expect(parseHost(text)).toMatchObject({ urlHost, multiaddrPrefix, listenHost, isLoopback });
+  expect(URL.parse(`http://${urlHost}:4002/x`)?.port).toBe('4002');
 });
 
 it.each(['http://load.example.org', 'load.example.org:4001', '[203.0.113.7]', '[::1]:4001', 'fe80::1%eth0', '', 'a b'])(

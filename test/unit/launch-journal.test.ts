@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createLaunchJournal } from '../../bootstrap/launch-journal.ts';
-import { joinJournals, LAUNCHES_FOLDER, NotRecorded } from '../../bootstrap/launch-journals.ts';
-import { thisLauncher } from '../../bootstrap/launcher.ts';
+import { combineJournals, LAUNCHES_FOLDER, NotRecorded } from '../../bootstrap/launch-journals.ts';
+import { currentLauncher } from '../../bootstrap/launcher.ts';
 
 const record = (runId: string) => ({ runId, expiresWallMs: 5, places: [{ cloud: 'aws', region: 'us-east-1' }] });
 let parent: string;
@@ -36,8 +36,8 @@ describe('the launch journal', () => {
     journal.write(record('ra'));
     expect(createLaunchJournal(folder).read().records).toEqual([record('ra'), launched]);
     expect(statSync(join(folder, 'ra.json')).mode & 0o077).toBe(0);
-    journal.forget('ra');
-    journal.forget('ra');
+    journal.remove('ra');
+    journal.remove('ra');
     expect(readdirSync(folder)).toEqual(['rb.json']);
   });
 
@@ -64,24 +64,24 @@ describe('the user and project journals', () => {
 
   it('both record a launch, and both drop it when it is ended from another folder', () => {
     const project = join(parent, 'project');
-    const launched = { ...record('ra'), launcher: { ...thisLauncher(), folder: project } };
-    joinJournals([folder, join(project, LAUNCHES_FOLDER)], warn).write(launched);
+    const launched = { ...record('ra'), launcher: { ...currentLauncher(), folder: project } };
+    combineJournals([folder, join(project, LAUNCHES_FOLDER)], warn).write(launched);
     expect(readdirSync(join(project, LAUNCHES_FOLDER))).toEqual(['ra.json']);
-    const elsewhere = joinJournals([folder, join(parent, 'elsewhere')], warn);
+    const elsewhere = combineJournals([folder, join(parent, 'elsewhere')], warn);
     expect(elsewhere.read()).toEqual({ records: [launched], problems: [] });
-    elsewhere.forget('ra');
+    elsewhere.remove('ra');
     expect([...readdirSync(folder), ...readdirSync(join(project, LAUNCHES_FOLDER)), ...warned]).toEqual([]);
   });
 
   it('tolerate one unwritable folder, and reject the launch if none is writable', () => {
     writeFileSync(join(parent, 'file'), '');
     const closed = join(parent, 'file', 'launches');
-    joinJournals([closed, folder], warn).write(record('ra'));
+    combineJournals([closed, folder], warn).write(record('ra'));
     expect(warned).toEqual([expect.stringContaining(`the launch of run ra is not recorded in ${closed}`)]);
     expect(createLaunchJournal(folder).read().records).toEqual([record('ra')]);
     // launch.ts would print a stack trace for any other error type.
-    expect(() => joinJournals([closed], warn).write(record('ra'))).toThrow(NotRecorded);
-    expect(() => joinJournals([closed], warn).write(record('ra'))).toThrow(/^nothing was launched, .*ENOTDIR.*file/);
+    expect(() => combineJournals([closed], warn).write(record('ra'))).toThrow(NotRecorded);
+    expect(() => combineJournals([closed], warn).write(record('ra'))).toThrow(/^nothing was launched, .*ENOTDIR.*file/);
   });
 
   it('report an unreadable folder and ignore malformed optional fields', () => {
@@ -91,7 +91,7 @@ describe('the user and project journals', () => {
       join(folder, 'ra.json'),
       JSON.stringify({ ...record('ra'), launcher: { process: 7 }, whereabouts: { A: 1 }, launched: { machines: [7] } }),
     );
-    const { records, problems } = joinJournals([folder, join(parent, 'file')], warn).read();
+    const { records, problems } = combineJournals([folder, join(parent, 'file')], warn).read();
     expect([records, problems.map(({ code }) => code)]).toEqual([[record('ra')], ['QUILT_LAUNCH_RECORD']]);
   });
 });

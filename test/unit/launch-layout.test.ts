@@ -4,11 +4,11 @@
 import { describe, expect, it } from 'vitest';
 import { parseLaunchRequests } from '../../bootstrap/launch-request.ts';
 import type { Result } from '../../node/base/errors.ts';
-import { minEqualNodesProblem, misfitOf } from '../../node/commands/parts/launch-capacity.ts';
+import { capacityShortfall, minEqualNodesProblem } from '../../node/commands/parts/launch-capacity.ts';
 import { costLines, costOfLaunch, type LaunchedPlan } from '../../node/commands/parts/launch-cost.ts';
-import { committeeOf, type LayoutFlags, layOut, layoutLines } from '../../node/commands/parts/launch-layout.ts';
+import { committeeOf, type LayoutFlags, layoutLines, planLayout } from '../../node/commands/parts/launch-layout.ts';
 import { membersOf } from '../../node/commands/parts/machine-mix.ts';
-import { placeOnMostNodes } from '../../node/commands/parts/placed-plan.ts';
+import { placeWithMinNodes } from '../../node/commands/parts/placed-plan.ts';
 import { readScenario } from '../../node/commands/parts/read-scenario.ts';
 import { DEFAULT_TIMING } from '../../node/core/config.ts';
 import { makePlan } from '../../node/plan/plan.ts';
@@ -39,10 +39,10 @@ groups:
 
 const short = await planFor('1m');
 const requestsOf = (on: string) => unwrap(parseLaunchRequests(on.split(' ')));
-const layoutOf = (on: string, flags: LayoutFlags = {}, planned = short) => layOut(planned, requestsOf(on), flags);
+const layoutOf = (on: string, flags: LayoutFlags = {}, planned = short) => planLayout(planned, requestsOf(on), flags);
 const committeeFor = (on: string, flags?: LayoutFlags): string[] =>
   committeeOf(unwrap(layoutOf(on, flags)).requests).map((each) => `${each.count} ${each.region} ${each.machineTypes} ${each.markets}`);
-const refusal = (code: string, words: string) => ({ ok: false, problems: [{ code, message: expect.stringContaining(words) }] });
+const rejection = (code: string, words: string) => ({ ok: false, problems: [{ code, message: expect.stringContaining(words) }] });
 
 describe('the committee', () => {
   it('has five members above 50 load instances, and none otherwise', () => {
@@ -99,7 +99,7 @@ describe('the committee', () => {
     ['aws:us-east-1:c7i.large=4', ['local:eu:c1=3'], 'cannot reach a local one'],
     ['aws:us-east-1:c7i.large=4093', [], 'at most 4096 nodes'],
   ])('is rejected for %s with seeds %s', (on, seedOn, words) => {
-    expect(layoutOf(on, { committee: 3, seedOn })).toMatchObject(refusal('QUILT_COMMITTEE', words));
+    expect(layoutOf(on, { committee: 3, seedOn })).toMatchObject(rejection('QUILT_COMMITTEE', words));
   });
 
   it('is priced without traffic, and at worst with its early start and its wait for the launcher', () => {
@@ -154,17 +154,19 @@ describe('--min-nodes', () => {
   it('is rejected below the number of instances that the load needs', async () => {
     const planned = await planFor('1m', [{ cores: 44 }]);
     expect(layoutOf(on, { minNodes: { percent: 60 } }, planned)).toMatchObject({ ok: true, value: { minNodes: 12 } });
-    expect(layoutOf(on, { minNodes: { count: 11 } }, planned)).toMatchObject(refusal('QUILT_MIN_NODES', 'at least 12 are required'));
-    expect(layoutOf(on, { minNodes: { count: 21 } }, planned)).toMatchObject(refusal('QUILT_MIN_NODES', 'expects only 20'));
+    expect(layoutOf(on, { minNodes: { count: 11 } }, planned)).toMatchObject(rejection('QUILT_MIN_NODES', 'at least 12 are required'));
+    expect(layoutOf(on, { minNodes: { count: 21 } }, planned)).toMatchObject(rejection('QUILT_MIN_NODES', 'expects only 20'));
   });
 
   it('checks region-constrained load against the instances in that region', async () => {
     const planned = await planFor('1m', [{ cores: 4 }, { cores: 16, region: 'us-west-2' }]);
     expect(layoutOf(on, { minNodes: { count: 9 } }, planned).ok).toBe(true);
     expect(layoutOf(on, { minNodes: { count: 8 } }, planned)).toMatchObject(
-      refusal('QUILT_MIN_NODES', '16.00 cores on instances with region=us-west-2'),
+      rejection('QUILT_MIN_NODES', '16.00 cores on instances with region=us-west-2'),
     );
-    expect(misfitOf(planned.plan, requestsOf('aws:us-east-1:c7i.xlarge=10 aws:us-west-2:c7i.large=7'))).toContain('region=us-west-2');
+    expect(capacityShortfall(planned.plan, requestsOf('aws:us-east-1:c7i.xlarge=10 aws:us-west-2:c7i.large=7'))).toContain(
+      'region=us-west-2',
+    );
   });
 
   it('warns instead of guessing the size of an unknown instance type', async () => {
@@ -175,7 +177,7 @@ describe('--min-nodes', () => {
   it('knows the size of a type in a region without prices', async () => {
     const unpriced = 'aws:ap-southeast-1:c7i.xlarge=20';
     const planned = await planFor('1m', [{ cores: 44 }]);
-    expect(layoutOf(unpriced, { minNodes: { count: 5 } }, planned)).toMatchObject(refusal('QUILT_MIN_NODES', 'at least 11 are required'));
+    expect(layoutOf(unpriced, { minNodes: { count: 5 } }, planned)).toMatchObject(rejection('QUILT_MIN_NODES', 'at least 11 are required'));
     const members = membersOf(requestsOf(`${unpriced} local:eu:c3=1 openstack:one:m1=1`), [], 99);
     expect(members.slice(-3).map(({ capabilities }) => capabilities.cores)).toEqual([4, 3, 99]);
   });
@@ -183,7 +185,7 @@ describe('--min-nodes', () => {
   it('is checked in a plan for identical nodes', async () => {
     const planned = await planFor('1m', [{ cores: 44 }]);
     const equal = { nodes: 1, cores: 4 };
-    expect(placeOnMostNodes(planned, equal, { count: 2 })).toMatchObject(refusal('QUILT_MIN_NODES', 'expects only 1'));
+    expect(placeWithMinNodes(planned, equal, { count: 2 })).toMatchObject(rejection('QUILT_MIN_NODES', 'expects only 1'));
     const node = { labels: {}, millicores: 4000 };
     expect(minEqualNodesProblem(planned.plan, node, 20, 10)?.message).toContain('10 nodes, but at least 11 are required');
     expect(minEqualNodesProblem(planned.plan, node, 20, 11)).toBeNull();

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Cloud, Instance, LaunchOrder } from '../../bootstrap/cloud.ts';
+import type { Cloud, CloudLaunchRequest, Instance } from '../../bootstrap/cloud.ts';
 import { identityFromSeed } from '../../node/adapters/identity.ts';
 import { fail, ok } from '../../node/base/errors.ts';
 import { uploadToCommittee } from '../../node/commands/parts/launch-committee.ts';
@@ -16,14 +16,14 @@ import { isConfirmedForming, type ObserveInit, observeRun } from '../../node/com
 import type { NodeExit } from '../../node/runtime/node-contract.ts';
 import { wait } from '../../node/runtime/runtime-clock.ts';
 import { memoryCloud } from '../support/clouds/memory.ts';
-import { createHandClock } from '../support/hand-clock.ts';
+import { createManualRuntimeClock } from '../support/hand-clock.ts';
 
 const HOUR_MS = 3_600_000;
 const MEMBERS = ['c0', 'c1', 'c2'];
 const TIMED_OUT: NodeExit = { exit: 'budgetReached', message: 'the time limit of the run was reached' };
 
 function observing(more: Partial<ObserveInit> = {}) {
-  const clock = createHandClock();
+  const clock = createManualRuntimeClock();
   const world = { isOnline: true, state: 'running', phase: 'running', members: MEMBERS };
   const list: Cloud['list'] = async () =>
     world.isOnline
@@ -145,7 +145,7 @@ describe('a committee of three', () => {
     const identity = identityFromSeed(new Uint8Array(32));
     const members = instances.map(({ orderId }) => ({
       cloud: 'local',
-      order: { orderId, region: 'eu', bundlePort } as LaunchOrder,
+      request: { orderId, region: 'eu', bundlePort } as CloudLaunchRequest,
       uploadKey: '00',
       identity,
     }));
@@ -154,7 +154,7 @@ describe('a committee of three', () => {
       clouds: new Map([['local', { ...memoryCloud({ capacity: 0 }), list: async () => ok(instances) }]]),
       sleep: () => new Promise<void>((done) => setImmediate(done)),
       wallNowMs: () => 0,
-      say: (line: string) => void said.push(line),
+      onProgress: (line: string) => void said.push(line),
     };
     const bundle = { path: '/dev/null', sizeBytes: 0, sha256: '' };
     const ready = await uploadToCommittee({ fleet, size: 3, signal: new AbortController().signal }, members, {

@@ -6,8 +6,8 @@ import { DEFAULT_TIMING } from '../../node/core/config.ts';
 import { actingUntilMs } from '../../node/core/leader.ts';
 import type { Message, NodeId } from '../../node/core/messages.ts';
 import { isActing } from '../../node/core/view.ts';
-import { createOne, type OneNode, sentTo, VOTERS, written } from '../support/one-node.ts';
-import { createScribe, type Scribe } from '../support/scribe.ts';
+import { createSingleNode, type SingleNode, sentTo, VOTERS, written } from '../support/one-node.ts';
+import { createLogBuilder, type LogBuilder } from '../support/scribe.ts';
 import { STORY_PLAN } from '../support/story.ts';
 
 const { leaseMs, ownerLeaseMs, stopMs, downMarginMs } = DEFAULT_TIMING;
@@ -16,18 +16,18 @@ const actsMs = leaseMs * 0.97;
 const overdueMs = ownerLeaseMs + stopMs + downMarginMs;
 
 /** Makes a the leader of `term`, with votes requested from c and d at `atMs`. With a manifest, it has sealed the roster of all five. */
-function leaderA(term: number, atMs: number, hasManifest: boolean): { scribe: Scribe; one: OneNode } {
-  const scribe = createScribe();
+function leaderA(term: number, atMs: number, hasManifest: boolean): { scribe: LogBuilder; one: SingleNode } {
+  const scribe = createLogBuilder();
   for (const node of VOTERS) if (node !== 'a') scribe.hello(node);
   scribe.found('founder', VOTERS);
-  const one = createOne('a', { founder: 'founder' });
+  const one = createSingleNode('a', { founder: 'founder' });
   one.state.election.campaignAtMs = atMs;
-  one.learn([...scribe.entries, ...(hasManifest ? [scribe.manifest('b')] : [])]);
-  if (hasManifest) one.give({ type: 'plan-loaded', plan: STORY_PLAN });
+  one.receiveEntries([...scribe.entries, ...(hasManifest ? [scribe.manifest('b')] : [])]);
+  if (hasManifest) one.dispatch({ type: 'plan-loaded', plan: STORY_PLAN });
   one.state.election.termMax = term - 1;
   one.tick(atMs);
-  for (const from of ['c', 'd']) one.hear(from, { type: 'vote-response', term, pre: true, granted: true, termMax: 0 });
-  one.learn(['c', 'd'].map((voter) => scribe.write(voter, 'vote', { term, candidate: 'a' })));
+  for (const from of ['c', 'd']) one.receive(from, { type: 'vote-response', term, pre: true, granted: true, termMax: 0 });
+  one.receiveEntries(['c', 'd'].map((voter) => scribe.write(voter, 'vote', { term, candidate: 'a' })));
   if (one.state.leader === null) throw new Error('a was not elected');
   return { scribe, one };
 }
@@ -35,8 +35,8 @@ function leaderA(term: number, atMs: number, hasManifest: boolean): { scribe: Sc
 const statusReport = (term: number, heartbeat: number, over: Partial<Extract<Message, { type: 'status-report' }>> = {}) =>
   ({ type: 'status-report', term, heartbeat, sentMs: 0, ...over }) as const;
 /** Sends a status report from `from` that echoes the leader's latest heartbeat, and returns the leader's response. */
-const echo = (one: OneNode, from: NodeId, over: Parameters<typeof statusReport>[2] = {}, heartbeat = one.state.leader?.heartbeat ?? 0) =>
-  sentTo(one.hear(from, statusReport(one.state.leader?.term ?? 0, heartbeat, over)), from, 'status-ack')[0];
+const echo = (one: SingleNode, from: NodeId, over: Parameters<typeof statusReport>[2] = {}, heartbeat = one.state.leader?.heartbeat ?? 0) =>
+  sentTo(one.receive(from, statusReport(one.state.leader?.term ?? 0, heartbeat, over)), from, 'status-ack')[0];
 
 describe('a coordinator holds its lease', () => {
   it('for one lease period after requesting the votes that elected it', () => {
@@ -56,8 +56,8 @@ describe('a coordinator holds its lease', () => {
     const { one } = leaderA(2, 1000, true);
     const { leader } = one.state;
     if (leader === null) throw new Error('a leads');
-    leader.echoedMs.clear();
-    for (const [node, sentMs] of Object.entries(echoes)) leader.echoedMs.set(node, sentMs);
+    leader.ackedMs.clear();
+    for (const [node, sentMs] of Object.entries(echoes)) leader.ackedMs.set(node, sentMs);
     expect(actingUntilMs(one.state, leader)).toBe(untilMs);
   });
 
@@ -73,7 +73,7 @@ describe('a coordinator holds its lease', () => {
 
   it('regardless of echoes from non-voters', () => {
     const { scribe, one } = leaderA(2, 1000, false);
-    one.learn(['x', 'y', 'z'].map((node) => scribe.hello(node, { voter: false })));
+    one.receiveEntries(['x', 'y', 'z'].map((node) => scribe.hello(node, { voter: false })));
     one.tick(2000);
     for (const node of ['x', 'y', 'z']) echo(one, node);
     expect(isActing(one.state, 1000 + actsMs)).toBe(false);
@@ -83,7 +83,7 @@ describe('a coordinator holds its lease', () => {
 
   it('only until it learns of a successor', () => {
     const { scribe, one } = leaderA(2, 1000, false);
-    const effects = one.learn([
+    const effects = one.receiveEntries([
       scribe.elect(
         3,
         'b',
@@ -106,7 +106,7 @@ describe('a load lease', () => {
 
   it('is denied to non-members and to members that echo an expired heartbeat', () => {
     const { scribe, one } = leaderA(2, 1000, true);
-    one.learn([scribe.hello('stranger')]);
+    one.receiveEntries([scribe.hello('stranger')]);
     for (let ms = 2000; ms <= 5000; ms += 500) {
       one.tick(ms);
       for (const node of ['c', 'd']) echo(one, node);
@@ -124,8 +124,8 @@ describe('a load lease', () => {
       downs.push(...written(effects, 'down').map(({ body }) => `${body.nodes.map(({ node }) => node)} at ${ms}`));
       for (const node of ['c', 'd', 'e']) echo(one, node);
       const isDown = one.state.chain.down.has('b');
-      const answer = echo(one, 'b', {}, Math.min(4, one.state.leader?.heartbeat ?? 0));
-      if (isDown) expect(answer?.granted).toBe(false);
+      const response = echo(one, 'b', {}, Math.min(4, one.state.leader?.heartbeat ?? 0));
+      if (isDown) expect(response?.granted).toBe(false);
     }
     // Heartbeat 4 was sent at 4 s, so echoing it earns a lease only until 6.5 s.
     expect(downs).toEqual([`b at ${Math.ceil((4000 + leaseMs + overdueMs) / 100) * 100}`]);
@@ -146,7 +146,7 @@ describe('a load lease', () => {
     const { scribe, one } = leaderA(2, 1000, true);
     one.tick(1500);
     one.at(1600);
-    const effects = one.learn([scribe.write('e', 'release', { claims: [], reason: 'leaves' })]);
+    const effects = one.receiveEntries([scribe.write('e', 'release', { claims: [], reason: 'leaves' })]);
     expect(written(effects, 'down')).toMatchObject([{ body: { nodes: [{ node: 'e' }] } }]);
   });
 });

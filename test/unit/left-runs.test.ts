@@ -2,29 +2,35 @@
 
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import type { Instance, Surrounding } from '../../bootstrap/cloud.ts';
-import { type Launcher, stateOfLauncher, thisLauncher } from '../../bootstrap/launcher.ts';
-import { CLOCK_SLACK_MS, type Judgement, judgeRun, markedRuns, type RunFacts } from '../../bootstrap/left-runs.ts';
-import { CLOCK_MS_MAX, wrongClock } from '../../bootstrap/vendor-clock.ts';
-import { leftAloneEvent, sentenceOf } from '../../node/commands/parts/reap-events.ts';
+import type { Instance, NetworkResource } from '../../bootstrap/cloud.ts';
+import { currentLauncher, type Launcher, stateOfLauncher } from '../../bootstrap/launcher.ts';
+import {
+  CLOCK_SKEW_ALLOWANCE_MS,
+  classifyRun,
+  groupTaggedResources,
+  type RunExpiryInfo,
+  type RunExpiryState,
+} from '../../bootstrap/left-runs.ts';
+import { CLOCK_SKEW_MS_MAX, checkClockSkew } from '../../bootstrap/vendor-clock.ts';
+import { formatReapEvent, skippedEvent } from '../../node/commands/parts/reap-events.ts';
 import { memoryCloud } from '../support/clouds/memory.ts';
 
 const NOW = 1_900_000_000_000;
 
 describe('a possibly abandoned run', () => {
-  const cases: readonly [string, Partial<RunFacts>, Judgement][] = [
+  const cases: readonly [string, Partial<RunExpiryInfo>, RunExpiryState][] = [
     ['recorded locally, at its expiry', { recordedEndMs: NOW }, 'over'],
     ['recorded locally, before its expiry', { recordedEndMs: NOW + 1 }, 'within'],
     ['whose launcher is running', { recordedEndMs: NOW + 1, launcher: 'alive' }, 'within'],
     ['whose launcher died', { recordedEndMs: NOW + 1, launcher: 'gone' }, 'abandoned'],
     ['whose launcher is still running after the expiry, possibly due to clock skew', { recordedEndMs: NOW, launcher: 'alive' }, 'within'],
-    ['tagged as long expired while its launcher is running', { markedEndMs: 0, launcher: 'alive' }, 'within'],
-    ['tagged with an expiry within the clock skew allowance', { markedEndMs: NOW - CLOCK_SLACK_MS + 1 }, 'within'],
-    ['tagged with an expiry beyond the clock skew allowance', { markedEndMs: NOW - CLOCK_SLACK_MS }, 'over'],
+    ['tagged as long expired while its launcher is running', { taggedEndMs: 0, launcher: 'alive' }, 'within'],
+    ['tagged with an expiry within the clock skew allowance', { taggedEndMs: NOW - CLOCK_SKEW_ALLOWANCE_MS + 1 }, 'within'],
+    ['tagged with an expiry beyond the clock skew allowance', { taggedEndMs: NOW - CLOCK_SKEW_ALLOWANCE_MS }, 'over'],
     ['without an expiry', {}, 'unmarked'],
   ];
   it.each(cases)('%s', (_title, facts, judgement) => {
-    expect(judgeRun({ recordedEndMs: null, markedEndMs: null, launcher: 'unknown', ...facts }, NOW)).toBe(judgement);
+    expect(classifyRun({ recordedEndMs: null, taggedEndMs: null, launcher: 'unknown', ...facts }, NOW)).toBe(judgement);
   });
 });
 
@@ -42,14 +48,14 @@ it('uses the latest expiry tag of any resource, and ignores terminated instances
     publicAddress: null,
     privateAddress: null,
   });
-  const around: readonly Surrounding[] = [
+  const around: readonly NetworkResource[] = [
     { kind: 'address', id: 'a-1', runId: 'r1', expiresWallMs: 7 },
     { kind: 'group', id: 'g-1', runId: 'r2', expiresWallMs: null },
     { kind: 'disk', id: 'd-1', runId: 'r2', expiresWallMs: null },
   ];
   const place = { cloud: 'aws', region: 'here' };
   const instances = [instance('r1', 'running', 5), instance('r1', 'stopping', null), instance('r1', 'gone', 9), instance('r3', 'gone', 9)];
-  expect(markedRuns(place, instances, around)).toEqual([
+  expect(groupTaggedResources(place, instances, around)).toEqual([
     { runId: 'r1', place, expiresWallMs: 7, machines: 2, addresses: 1, groups: 0, disks: 0 },
     { runId: 'r2', place, expiresWallMs: null, machines: 0, addresses: 0, groups: 1, disks: 1 },
   ]);
@@ -57,16 +63,16 @@ it('uses the latest expiry tag of any resource, and ignores terminated instances
 
 it("rejects a local clock that is far from the provider's", () => {
   const place = { cloud: 'aws', region: 'here' };
-  const clockOf = (aheadMs: number | null) => wrongClock(place, { ...memoryCloud({ capacity: 1 }), clockAheadMs: () => aheadMs });
-  expect([clockOf(null), clockOf(CLOCK_MS_MAX), clockOf(-CLOCK_MS_MAX)]).toEqual([null, null, null]);
+  const clockOf = (aheadMs: number | null) => checkClockSkew(place, { ...memoryCloud({ capacity: 1 }), clockAheadMs: () => aheadMs });
+  expect([clockOf(null), clockOf(CLOCK_SKEW_MS_MAX), clockOf(-CLOCK_SKEW_MS_MAX)]).toEqual([null, null, null]);
   expect(clockOf(-3_600_000)?.message).toContain("this computer's clock is 3600 s behind that of aws here");
-  expect(2 * CLOCK_MS_MAX).toBeLessThan(CLOCK_SLACK_MS);
+  expect(2 * CLOCK_SKEW_MS_MAX).toBeLessThan(CLOCK_SKEW_ALLOWANCE_MS);
 });
 
 it.each([
   [{ launcher: 'alive' }, 'its launcher is still running'],
   [{ recordedEndMs: NOW + 1 }, 'its instances may run until 2030-03-17T17:46:40.001Z'],
-  [{ markedEndMs: NOW }, 'it expired at 2030-03-17T17:46:40.000Z, but has 5m of grace'],
+  [{ taggedEndMs: NOW }, 'it expired at 2030-03-17T17:46:40.000Z, but has 5m of grace'],
   [{}, 'it has no known expiry'],
 ] as const)('explains why a run with %j is skipped', (facts, words) => {
   const run = {
@@ -75,15 +81,15 @@ it.each([
     record: null,
     seenAt: [],
     recordedEndMs: null,
-    markedEndMs: null,
+    taggedEndMs: null,
     launcher: 'unknown',
     ...facts,
   } as const;
-  expect(sentenceOf(leftAloneEvent(run, NOW))).toContain(`run r1 is skipped: ${words}`);
+  expect(formatReapEvent(skippedEvent(run, NOW))).toContain(`run r1 is skipped: ${words}`);
 });
 
 describe('a launcher', () => {
-  const here: Launcher = { ...thisLauncher(), machine: 'this one' };
+  const here: Launcher = { ...currentLauncher(), machine: 'this one' };
   const { pid: endedPid } = spawnSync(process.execPath, ['--version']);
   const cases: readonly [string, Partial<Launcher>, string][] = [
     ['is alive while its process is', {}, 'alive'],

@@ -3,17 +3,17 @@
 
 import { expect, it } from 'vitest';
 import { fail, ok, type Result } from '../../node/base/errors.ts';
-import type { RunReport, TimelineAnswer } from '../../node/runtime/collector.ts';
+import type { RunReport, TimelineResponse } from '../../node/runtime/collector.ts';
 import type { EventNote } from '../../node/runtime/node-names.ts';
 import type { StatusView } from '../../node/runtime/node-status.ts';
-import type { LiveMessage, StartedView } from '../../tools/console/protocol.ts';
+import type { LiveMessage, StartedProcessView } from '../../tools/console/protocol.ts';
 import { createLiveFeed, type FeedSource } from '../../tools/console/server/live-feed.ts';
 
 const gone = fail({ code: 'QUILT_RUN_OVER', message: 'nobody answers' });
 
 type Swarm = { -readonly [name in keyof FeedSource]: FeedSource[name] };
 
-const begun: StartedView = {
+const begun: StartedProcessView = {
   command: 'quilt-swarm launch',
   verb: 'launch',
   isRunning: true,
@@ -23,11 +23,11 @@ const begun: StartedView = {
   hasFailed: false,
 };
 
-function lab(parts: Partial<Swarm> = {}, started: () => StartedView | null = () => null) {
+function createHarness(parts: Partial<Swarm> = {}, started: () => StartedProcessView | null = () => null) {
   const due: { ms: number; callback: () => void }[] = [];
   const swarm: Swarm = {
     id: 'here',
-    isFar: false,
+    isRemote: false,
     isOneMachine: false,
     status: async () => gone,
     timeline: async () => gone,
@@ -36,9 +36,9 @@ function lab(parts: Partial<Swarm> = {}, started: () => StartedView | null = () 
     ...parts,
   };
   let wallMs = 0;
-  const place = { isThere: true };
+  const place = { isAvailable: true };
   const feed = createLiveFeed({
-    source: () => (place.isThere ? swarm : null),
+    source: () => (place.isAvailable ? swarm : null),
     waiting: () => 'nothing runs',
     started,
     wallNowMs: () => ++wallMs,
@@ -86,7 +86,7 @@ const statusIn = (phase: StatusView['phase'], runId = 'r1'): Result<StatusView> 
     sinceT0Ms: 1,
     board: { phase, scenario: 'x', groups: [] },
   } as unknown as StatusView);
-const timelineOf = (...atMs: number[]): TimelineAnswer => ({
+const timelineOf = (...atMs: number[]): TimelineResponse => ({
   timeline: { timelineVersion: 1, stepMs: 1000, atMs, groups: [], metrics: [] },
   heat: [],
   node: 'n1',
@@ -95,7 +95,7 @@ const timelineOf = (...atMs: number[]): TimelineAnswer => ({
 const typesOf = (messages: readonly LiveMessage[]): string[] => messages.map(({ type }) => type);
 
 it('sends the report once when the nodes are already gone, and also to late clients', async () => {
-  const { watcher, swarm, turn } = lab();
+  const { watcher, swarm, turn } = createHarness();
   const { news } = watcher();
   await turn();
   expect(new Set(typesOf(news()))).toEqual(new Set(['away']));
@@ -113,7 +113,7 @@ it('sends the report once when the nodes are already gone, and also to late clie
 });
 
 it('does not poll without clients', async () => {
-  const { watcher, turn, due } = lab();
+  const { watcher, turn, due } = createHarness();
   expect(due).toEqual([]);
   const { stop } = watcher();
   await turn();
@@ -123,8 +123,8 @@ it('does not poll without clients', async () => {
 });
 
 it('polls a remote swarm without clients until it ends, and keeps the result for late clients', async () => {
-  const { swarm, turn, due, watcher } = lab({
-    isFar: true,
+  const { swarm, turn, due, watcher } = createHarness({
+    isRemote: true,
     status: async () => statusIn('running'),
     timeline: async (fromMs) => ok(fromMs === undefined ? timelineOf(0, 1000, 2000) : timelineOf(2000, 3000)),
   });
@@ -147,7 +147,7 @@ it('polls a remote swarm without clients until it ends, and keeps the result for
 });
 
 it('reports when a swarm last responded, and whether it was ending', async () => {
-  const { swarm, turn, watcher } = lab({ isFar: true, status: async () => statusIn('running') });
+  const { swarm, turn, watcher } = createHarness({ isRemote: true, status: async () => statusIn('running') });
   const { news } = watcher();
   await turn();
   swarm.status = async () => gone;
@@ -161,7 +161,7 @@ it('reports when a swarm last responded, and whether it was ending', async () =>
 });
 
 it('discards a run when another one responds, and sends the new run in full', async () => {
-  const { swarm, turn, watcher } = lab({ status: async () => statusIn('sealed'), report: async () => written });
+  const { swarm, turn, watcher } = createHarness({ status: async () => statusIn('sealed'), report: async () => written });
   swarm.timeline = async () => ok(timelineOf(0, 1000));
   const { news } = watcher();
   await turn();
@@ -179,7 +179,7 @@ it('discards a run when another one responds, and sends the new run in full', as
 it('keeps the better of two reports of a run, regardless of order', async () => {
   const reportOf = (windows: number, run: object): Result<RunReport> =>
     ok({ text: '', summary: { ...summary, run: { runId: 'r1', ...run }, integrity: { windows } } as unknown as RunReport['summary'] });
-  const { swarm, watcher, turn } = lab({ status: async () => statusIn('running') });
+  const { swarm, watcher, turn } = createHarness({ status: async () => statusIn('running') });
   const { news } = watcher();
   await turn();
   swarm.status = async () => gone;
@@ -197,19 +197,19 @@ it('keeps the better of two reports of a run, regardless of order', async () => 
 });
 
 it('announces a started run immediately, before it has any data', async () => {
-  const { feed, place, watcher, turn } = lab({ report: async () => written }, () => begun);
+  const { feed, place, watcher, turn } = createHarness({ report: async () => written }, () => begun);
   const { news } = watcher();
   await turn();
   expect(news().at(-1)).toMatchObject({ type: 'away', isOver: true, isForming: false });
-  place.isThere = false;
+  place.isAvailable = false;
   feed.restart();
   expect(news()).toMatchObject([{ type: 'away', isOver: false, isForming: true }]);
   expect(watcher().news()[0], 'also for new clients').toMatchObject({ isForming: true });
 });
 
 it('sends new clients nothing of the previous run once another has started', async () => {
-  let started: StartedView | null = null;
-  const { swarm, watcher, turn } = lab({ report: async () => written }, () => started);
+  let started: StartedProcessView | null = null;
+  const { swarm, watcher, turn } = createHarness({ report: async () => written }, () => started);
   const { stop } = watcher();
   await turn();
   expect(typesOf(watcher().news())).toContain('report');
@@ -233,10 +233,10 @@ it('sends new clients nothing of the previous run once another has started', asy
 
 it('ignores a late response about the previous run after another has started', async () => {
   const late = Promise.withResolvers<Result<RunReport>>();
-  const { feed, place, watcher, turn } = lab({ report: () => late.promise }, () => begun);
+  const { feed, place, watcher, turn } = createHarness({ report: () => late.promise }, () => begun);
   const { news } = watcher();
   await turn();
-  place.isThere = false;
+  place.isAvailable = false;
   feed.restart();
   late.resolve(written);
   await turn();
@@ -245,7 +245,7 @@ it('ignores a late response about the previous run after another has started', a
 });
 
 it('polls once more before its node exits', async () => {
-  const { feed, swarm, turn, watcher } = lab({ status: async () => statusIn('running') });
+  const { feed, swarm, turn, watcher } = createHarness({ status: async () => statusIn('running') });
   const { news } = watcher();
   await turn();
   news();
@@ -256,10 +256,10 @@ it('polls once more before its node exits', async () => {
 });
 
 it('sends changes of the started command to operators, including late ones', async () => {
-  let started: StartedView | null = null;
-  const { turn, watcher } = lab({}, () => started);
+  let started: StartedProcessView | null = null;
+  const { turn, watcher } = createHarness({}, () => started);
   const { news } = watcher();
-  const told = async (): Promise<StartedView[]> => {
+  const told = async (): Promise<StartedProcessView[]> => {
     await turn();
     return news().flatMap((message) => (message.type === 'started' ? [message.started] : []));
   };
@@ -287,7 +287,7 @@ const eventsIn = (messages: readonly LiveMessage[]): unknown[] =>
   );
 
 it('sends all events once, then only new ones, and all again when T0 is known', async () => {
-  const { swarm, turn, watcher } = lab({ status: async () => statusWith([note(1, 'a')], null) });
+  const { swarm, turn, watcher } = createHarness({ status: async () => statusWith([note(1, 'a')], null) });
   const { news } = watcher();
   await turn();
   expect(eventsIn(news())).toEqual([[true, 'a -90000']]);
@@ -312,7 +312,7 @@ it('requests the full timeline from a successor again after it has caught up', a
     asked.push(fromMs);
     return ok({ ...timelineOf(8000, 9000), node, notes: [] });
   };
-  const { swarm, turn, watcher } = lab({ status: async () => statusIn('running'), timeline: answerOf('a') });
+  const { swarm, turn, watcher } = createHarness({ status: async () => statusIn('running'), timeline: answerOf('a') });
   watcher();
   for (let look = 0; look < 40; look++) await turn();
   expect(asked.map((fromMs) => fromMs === undefined).lastIndexOf(true), 'only at first').toBe(0);
@@ -323,7 +323,10 @@ it('requests the full timeline from a successor again after it has caught up', a
 });
 
 it('loads the stored final seconds once when the swarm stops responding', async () => {
-  const { swarm, turn, watcher } = lab({ status: async () => statusIn('running'), timeline: async () => ok(timelineOf(0, 1000)) });
+  const { swarm, turn, watcher } = createHarness({
+    status: async () => statusIn('running'),
+    timeline: async () => ok(timelineOf(0, 1000)),
+  });
   const { news } = watcher();
   await turn();
   swarm.status = async () => gone;

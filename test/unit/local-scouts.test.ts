@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { castOf } from '../../node/commands/parts/local-scouts.ts';
+import { resolveLocalScouts } from '../../node/commands/parts/local-scouts.ts';
 import { prepareRun } from '../../node/commands/parts/prepare-run.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-cast-'));
@@ -35,6 +35,10 @@ it.each([
   const file = written('cast.yaml', LOAD + rest);
   const prepared = await prepareRun(file, { variable: {}, tag: {} });
   if (!prepared.ok) throw new Error(JSON.stringify(prepared.problems));
-  const cast = await castOf(prepared.value, { nodes: 1, scout: files.map((text, index) => written(`host${index}.yaml`, text)) }, file);
+  const cast = await resolveLocalScouts(
+    prepared.value,
+    { nodes: 1, scout: files.map((text, index) => written(`host${index}.yaml`, text)) },
+    file,
+  );
   expect((cast.ok ? cast.value.map((host) => host.file.labels.host) : cast.problems.map(({ message }) => message)).join(' ')).toMatch(said);
 });

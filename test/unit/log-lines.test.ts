@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { logLine } from '../../tools/console/page/src/log-lines.ts';
+import { parseLogLine } from '../../tools/console/page/src/log-lines.ts';
 
 it.each([
   [
@@ -17,5 +17,5 @@ it.each([
   ['not an object', '[1]', { time: '', level: 'info', message: '[1]', rest: '' }],
   ['nothing', '', { time: '', level: 'info', message: '', rest: '' }],
 ])('%s', (_name, line, expected) => {
-  expect(logLine(line)).toEqual(expected);
+  expect(parseLogLine(line)).toEqual(expected);
 });

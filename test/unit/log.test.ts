@@ -1,7 +1,7 @@
 // Tests the limits and rejections of the replicated log. Order independence is covered by test/property/log.test.ts.
 
 import { describe, expect, it } from 'vitest';
-import { BOUNDS } from '../../node/core/config.ts';
+import { CORE_LIMITS } from '../../node/core/config.ts';
 import { appendOwn, createLog, heldSeq, ingest, nextHeader } from '../../node/core/log.ts';
 import type { Entry, EntryDraft } from '../../node/core/messages.ts';
 import { sealForTests } from '../support/story.ts';
@@ -18,7 +18,7 @@ describe('the log', () => {
     ['a Lamport clock that does not advance', { lamport: 1 }, 'bad-lamport'],
     ['an out-of-range Lamport clock', { lamport: Number.MAX_SAFE_INTEGER }, 'bad-lamport'],
     ['a conflicting version of a stored entry', { seq: 1, prev: '', lamport: 2 }, 'fork'],
-    ['more entries than an author may write', { seq: BOUNDS.entriesPerAuthorMax + 1 }, 'too-many-entries'],
+    ['more entries than an author may write', { seq: CORE_LIMITS.entriesPerAuthorMax + 1 }, 'too-many-entries'],
   ])('evaluates %s', (_, over, refusal) => {
     const log = createLog();
     const first = bye();
@@ -30,17 +30,17 @@ describe('the log', () => {
   it('limits pending entries and still accepts in-order ones', () => {
     const log = createLog();
     let refusals = 0;
-    for (let seq = 2; seq < BOUNDS.pendingEntriesMax + 12; seq++) {
+    for (let seq = 2; seq < CORE_LIMITS.pendingEntriesMax + 12; seq++) {
       if (ingest(log, bye({ author: `author-${seq}`, seq: 2, prev: 'x' }), []) === 'pending-full') refusals += 1;
     }
-    expect([log.pendingCount, refusals]).toEqual([BOUNDS.pendingEntriesMax, 10]);
+    expect([log.pendingCount, refusals]).toEqual([CORE_LIMITS.pendingEntriesMax, 10]);
     expect(ingest(log, bye(), [])).toBeNull();
     expect(heldSeq(log, 'ann')).toBe(1);
   });
 
   it('limits the number of authors', () => {
     const log = createLog();
-    for (let index = 0; index < BOUNDS.authorsMax; index++) expect(ingest(log, bye({ author: `author-${index}` }), [])).toBeNull();
+    for (let index = 0; index < CORE_LIMITS.authorsMax; index++) expect(ingest(log, bye({ author: `author-${index}` }), [])).toBeNull();
     expect(ingest(log, bye({ author: 'one-more' }), [])).toBe('too-many-authors');
   });
 

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
-import { LongestAnswer } from '../../node/http/longest-answer.ts';
+import { RecentMaxLatency } from '../../node/http/longest-answer.ts';
 
 it('forgets a slow start after many fast responses, but keeps the maximum of a slow target', () => {
-  const longest = new LongestAnswer();
-  longest.note(8_000, 8_000);
-  for (let atMs = 8_010; atMs <= 9_000; atMs += 10) longest.note(5, atMs);
+  const longest = new RecentMaxLatency();
+  longest.record(8_000, 8_000);
+  for (let atMs = 8_010; atMs <= 9_000; atMs += 10) longest.record(5, atMs);
   expect(longest.ms).toBe(8_000);
-  for (let atMs = 9_000; atMs <= 13_000; atMs += 10) longest.note(5, atMs);
+  for (let atMs = 9_000; atMs <= 13_000; atMs += 10) longest.record(5, atMs);
   expect(longest.ms).toBe(5);
-  const slow = new LongestAnswer();
-  for (let number = 1; number <= 20; number++) slow.note(number === 1 ? 4_000 : 3_000, number * 5_000);
+  const slow = new RecentMaxLatency();
+  for (let number = 1; number <= 20; number++) slow.record(number === 1 ? 4_000 : 3_000, number * 5_000);
   expect(slow.ms).toBe(4_000);
 });

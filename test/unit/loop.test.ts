@@ -5,23 +5,27 @@ import { describe, expect, it, vi } from 'vitest';
 import { type Effects, type NodeEvent, noEffects } from '../../node/core/events.ts';
 import type { Entry } from '../../node/core/messages.ts';
 import { INBOX_LIMITS, Inbox } from '../../node/runtime/inbox.ts';
-import { createLoop, type EventDraft } from '../../node/runtime/loop.ts';
+import { createNodeLoop, type EventDraft } from '../../node/runtime/loop.ts';
 import { createPerformer, type PerformInit } from '../../node/runtime/perform.ts';
-import { createHandClock } from '../support/hand-clock.ts';
+import { createManualRuntimeClock } from '../support/hand-clock.ts';
 
 const heartbeat: EventDraft = { type: 'gossip', from: 'a', gossip: { type: 'heartbeat', term: 1, heartbeat: 1, swarmMs: 0 } };
 
 const MIB = 1024 * 1024;
 
-function lab(perform: (effects: Effects) => Promise<void> = async () => {}, step?: (event: NodeEvent) => Effects, isRelaxed = () => false) {
-  const clock = createHandClock();
+function setUp(
+  perform: (effects: Effects) => Promise<void> = async () => {},
+  step?: (event: NodeEvent) => Effects,
+  isRelaxed = () => false,
+) {
+  const clock = createManualRuntimeClock();
   const events: NodeEvent[] = [];
   const faults: unknown[] = [];
   const record = (event: NodeEvent): Effects => {
     events.push(event);
     return noEffects();
   };
-  const loop = createLoop({
+  const loop = createNodeLoop({
     clock,
     wakeAtMs: () => clock.nowMs() + 1000,
     step: step ?? record,
@@ -35,7 +39,7 @@ function lab(perform: (effects: Effects) => Promise<void> = async () => {}, step
 
 describe('the loop', () => {
   it('ticks at least every 50 ms when idle', async () => {
-    const { clock, typesSeen } = lab();
+    const { clock, typesSeen } = setUp();
     await clock.advance(500);
     expect(typesSeen().length).toBeGreaterThanOrEqual(9);
     expect(new Set(typesSeen())).toEqual(new Set(['tick']));
@@ -43,7 +47,7 @@ describe('the loop', () => {
 
   it('ticks every 250 ms while relaxed', async () => {
     let isRelaxed = true;
-    const { clock, events } = lab(undefined, undefined, () => isRelaxed);
+    const { clock, events } = setUp(undefined, undefined, () => isRelaxed);
     await clock.advance(1000);
     expect(events).toHaveLength(4);
     isRelaxed = false;
@@ -53,7 +57,7 @@ describe('the loop', () => {
 
   it('processes the next event only after the effects of the previous one are dispatched', async () => {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const { clock, loop, typesSeen } = lab(() => promise);
+    const { clock, loop, typesSeen } = setUp(() => promise);
     loop.push(heartbeat);
     loop.push({ type: 'peer-up', peer: 'b' });
     await clock.advance(40);
@@ -64,7 +68,7 @@ describe('the loop', () => {
   });
 
   it("drops and counts messages when a peer's queue is full, but never local events", async () => {
-    const { clock, loop, typesSeen } = lab(() => new Promise(() => {}));
+    const { clock, loop, typesSeen } = setUp(() => new Promise(() => {}));
     loop.push({ type: 'peer-up', peer: 'first' });
     await clock.advance(0);
     for (let count = 0; count < 1024; count++) loop.receive('a', INBOX_LIMITS.peerBytesMax / 24, () => heartbeat);
@@ -76,7 +80,7 @@ describe('the loop', () => {
   });
 
   it('decodes messages from voters first, then from other peers round-robin', async () => {
-    const { clock, loop } = lab();
+    const { clock, loop } = setUp();
     const decoded: string[] = [];
     for (const name of ['flood 1', 'flood 2', 'flood 3', 'other 1', 'voter 1', 'voter 2']) {
       loop.receive(name.slice(0, 5), 100, () => (decoded.push(name) > 0 ? null : heartbeat));
@@ -86,7 +90,7 @@ describe('the loop', () => {
   });
 
   it.each(['flood', 'voter'])('limits decoding for a %s to its budget without delaying other peers', async (peer) => {
-    const { clock, loop } = lab();
+    const { clock, loop } = setUp();
     const decoded = { floodBytes: 0, others: 0 };
     for (let second = 1; second <= 10; second++) {
       for (let count = 0; count < 100; count++) {
@@ -108,17 +112,17 @@ describe('the loop', () => {
   });
 
   it('charges a peer for the entries sent in response to its requests', async () => {
-    let answers = 0;
+    let responses = 0;
     const entries = Array.from({ length: 400 }, (_, seq) => entry(seq));
-    const { clock, loop } = lab(undefined, ({ type }) => {
+    const { clock, loop } = setUp(undefined, ({ type }) => {
       if (type !== 'message') return noEffects();
-      answers += 1;
+      responses += 1;
       return { ...noEffects(), send: [{ to: 'a', message: { type: 'entries', entries } }] };
     });
     const want: EventDraft = { type: 'message', from: 'a', message: { type: 'want', after: { x: 0 }, full: false } };
     for (let count = 0; count < 1000; count++) loop.receive('a', 30, () => want);
     for (let turn = 0; turn < 500; turn++) await clock.advance(0);
-    expect(answers).toBe(82);
+    expect(responses).toBe(82);
   });
 
   it('limits the total bytes from all peers, and drops from the longest queue', () => {
@@ -131,7 +135,7 @@ describe('the loop', () => {
   });
 
   it('timestamps events when they are processed, and ticks between slow events', async () => {
-    const parts = lab(async () => parts.clock.jump(30));
+    const parts = setUp(async () => parts.clock.jump(30));
     const { loop, events } = parts;
     for (let count = 0; count < 6; count++) loop.push(heartbeat);
     await new Promise(setImmediate);
@@ -142,14 +146,14 @@ describe('the loop', () => {
   });
 
   it('detects a step of the wall clock', async () => {
-    const { clock, events } = lab();
+    const { clock, events } = setUp();
     clock.stepWall(-60_000);
     await clock.advance(200);
     expect(events.filter(({ type }) => type === 'clock-jumped')).toMatchObject([{ byMs: -60_000 }]);
   });
 
   it('does not mistake a pause between reading the two clocks for a step', async () => {
-    const { clock, typesSeen } = lab();
+    const { clock, typesSeen } = setUp();
     const { wallMs } = clock;
     vi.spyOn(clock, 'wallMs').mockImplementationOnce(() => {
       const readMs = wallMs();
@@ -161,7 +165,7 @@ describe('the loop', () => {
   });
 
   it('stops permanently on an exception', async () => {
-    const { clock, loop, faults } = lab(undefined, () => {
+    const { clock, loop, faults } = setUp(undefined, () => {
       throw new Error('broken invariant');
     });
     loop.push(heartbeat);

@@ -4,7 +4,7 @@
 import { expect, it } from 'vitest';
 import { beginReading } from '../../node/metrics/kit/reading.ts';
 import { metricSource } from '../../node/metrics/nodes.ts';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
 import { MACHINE_ROW } from '../../node/report/machine-rows.ts';
 import type { Series, Window } from '../../node/report/stats-types.ts';
 import type { NodeSummary } from '../../node/report/summary-types.ts';
@@ -36,7 +36,7 @@ function readingOf(windows: readonly (readonly [string, Window])[]) {
   const watcher = metricSource.watch();
   for (const [node, window] of windows) watcher.onWindow(node, window);
   const findings = beginReading('nodes', { fromMs: 0, toMs: 300_000 });
-  watcher.tell(findings, { nodes: [...watcher.state.keys()].sort().map((node) => ({ node, name: node }) as NodeSummary) });
+  watcher.emit(findings, { nodes: [...watcher.state.keys()].sort().map((node) => ({ node, name: node }) as NodeSummary) });
   return findings.end();
 }
 
@@ -52,7 +52,7 @@ it('are carried in a window as fractions and rates, and are not aggregated as me
     machine_net_drops_per_second: 3,
   });
   const aggregate = createAggregate({ isWinner: () => true });
-  absorb(aggregate, 'a', window);
+  addWindowToAggregate(aggregate, 'a', window);
   expect([...aggregate.series.keys()]).toEqual([]);
 });
 

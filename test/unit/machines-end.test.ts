@@ -4,10 +4,15 @@
 import { expect, it } from 'vitest';
 import type { Cloud } from '../../bootstrap/cloud.ts';
 import type { FleetComponents, FleetRecord } from '../../bootstrap/fleet-record.ts';
-import { createMachinesEnd, exitWithLeft, leftBehind, type MachinesEnd } from '../../node/commands/parts/machines-end.ts';
+import {
+  createLaunchTeardown,
+  exitAfterTeardown,
+  type LaunchTeardown,
+  unconfirmedTeardown,
+} from '../../node/commands/parts/machines-end.ts';
 import { wait } from '../../node/runtime/runtime-clock.ts';
 import { type MemoryCloud, memoryCloud } from '../support/clouds/memory.ts';
-import { createHandClock, type HandClock } from '../support/hand-clock.ts';
+import { createManualRuntimeClock, type ManualRuntimeClock } from '../support/hand-clock.ts';
 
 const record: FleetRecord = {
   runId: 'r1',
@@ -16,17 +21,17 @@ const record: FleetRecord = {
   launched: { wallMs: 1, machines: [] },
 };
 
-interface Bench {
-  readonly clock: HandClock;
+interface Fixture {
+  readonly clock: ManualRuntimeClock;
   readonly one: MemoryCloud;
-  readonly machines: MachinesEnd;
+  readonly machines: LaunchTeardown;
   /** The result of the teardown, once it has finished. */
   readonly said: string[];
   end(): void;
 }
 
-async function bench({ isTwoSilent = false } = {}): Promise<Bench> {
-  const clock = createHandClock();
+async function setUp({ isTwoSilent = false } = {}): Promise<Fixture> {
+  const clock = createManualRuntimeClock();
   const one = memoryCloud({ capacity: 9 });
   const order = { runId: 'r1', orderId: 'o', region: 'here', count: 2, machineTypes: ['t'] } as unknown as Parameters<Cloud['launch']>[0];
   await one.launch(order, new AbortController().signal);
@@ -35,20 +40,20 @@ async function bench({ isTwoSilent = false } = {}): Promise<Bench> {
     ['one', one],
     ['two', isTwoSilent ? silent : memoryCloud({ capacity: 9 })],
   ]);
-  const journal = { write() {}, forget() {} };
+  const journal = { write() {}, remove() {} };
   const fleet: FleetComponents = { clouds, journal, sleep: (ms) => wait(clock, ms), wallNowMs: () => clock.nowMs() };
-  const machines = createMachinesEnd(fleet, record);
+  const machines = createLaunchTeardown(fleet, record);
   const said: string[] = [];
   const end = (): void => void machines.end(true).then((left) => said.push(left.map(({ code }) => code).join() || 'all gone'));
   return { clock, one, machines, said, end };
 }
 
 it('waits for instances to shut down, and terminates them immediately on a forced stop', async () => {
-  const { clock, one, machines, said, end } = await bench();
+  const { clock, one, machines, said, end } = await setUp();
   end();
   await clock.advance(20_000);
   expect(one.machines.size).toBe(2);
-  machines.now();
+  machines.terminateNow();
   await clock.advance(0);
   expect(one.machines.size).toBe(0);
   await clock.advance(10_000);
@@ -56,8 +61,8 @@ it('waits for instances to shut down, and terminates them immediately on a force
 });
 
 it('can start terminating before the run has ended, because a canceled job has only seconds', async () => {
-  const { clock, one, machines, said, end } = await bench();
-  machines.now();
+  const { clock, one, machines, said, end } = await setUp();
+  machines.terminateNow();
   await clock.advance(0);
   expect(one.machines.size).toBe(0);
   end();
@@ -66,21 +71,21 @@ it('can start terminating before the run has ended, because a canceled job has o
 });
 
 it('terminates the instances of one provider while another is unresponsive, and can be abandoned', async () => {
-  const { clock, one, machines, said, end } = await bench({ isTwoSilent: true });
+  const { clock, one, machines, said, end } = await setUp({ isTwoSilent: true });
   end();
   await clock.advance(30_000);
   expect([one.machines.size, said]).toEqual([0, []]);
   await clock.advance(3_600_000);
   expect(said).toEqual([]);
-  machines.leave();
+  machines.giveUp();
   await clock.advance(0);
   expect(said).toEqual(['QUILT_FLEET_LEFT']);
 });
 
 it('sends the termination requests before it is abandoned', async () => {
-  const { clock, machines, said, end } = await bench({ isTwoSilent: true });
-  machines.now();
-  machines.leave();
+  const { clock, machines, said, end } = await setUp({ isTwoSilent: true });
+  machines.terminateNow();
+  machines.giveUp();
   end();
   await clock.advance(4_000);
   expect(said).toEqual([]);
@@ -89,8 +94,8 @@ it('sends the termination requests before it is abandoned', async () => {
 });
 
 it('turns a pass into a failure if instances may remain, and keeps any other failure', () => {
-  const left = leftBehind(record);
-  expect([exitWithLeft('pass', []), exitWithLeft('pass', left), exitWithLeft('thresholdFailed', left)]).toEqual([
+  const left = unconfirmedTeardown(record);
+  expect([exitAfterTeardown('pass', []), exitAfterTeardown('pass', left), exitAfterTeardown('thresholdFailed', left)]).toEqual([
     'pass',
     'teardownFailed',
     'thresholdFailed',

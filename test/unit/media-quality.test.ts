@@ -3,21 +3,21 @@
 import { expect, it } from 'vitest';
 import { createMediaEngine } from '../../node/media/engine.ts';
 import { createMediaSeries } from '../../node/media/metrics.ts';
-import { type IntervalFacts, QualityMeter } from '../../node/media/quality.ts';
+import { type IntervalInputs, QualityMeter } from '../../node/media/quality.ts';
 import type { ReceiveTable } from '../../node/media/receive-stats.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 import { writeRtcp } from '../../node/wire/rtcp.ts';
-import { keepSeries } from '../support/media-series.ts';
-import { createStillNetwork } from '../support/still-network.ts';
+import { createRecordingSeries } from '../support/media-series.ts';
+import { createManualNetwork } from '../support/still-network.ts';
 
-type Step = 'given up' | 'held' | (Partial<IntervalFacts> & { readonly came?: number; readonly lost?: number });
+type Step = 'given up' | 'held' | (Partial<IntervalInputs> & { readonly came?: number; readonly lost?: number });
 
 const [GOOD, SILENT] = [{ came: 250 }, {}];
 
 it.each<[string, Step[], number[], string?]>([
   ['a pause', [GOOD, SILENT, SILENT, { came: 249, lost: 1 }], [4.4, 4.4]],
   ['an outage that the next packet reveals', [GOOD, SILENT, SILENT, { came: 250, lost: 500 }], [4.4, 1, 1, 1.4]],
-  ['a peer whose RTCP also stops, only once', [SILENT, { peerGoneMs: 9000 }, 'given up'], [1, 1]],
+  ['a peer whose RTCP also stops, only once', [SILENT, { rtcpOverdueMs: 9000 }, 'given up'], [1, 1]],
   ['an outage declared by the owner, until packets arrive', [SILENT, 'given up', SILENT, GOOD, SILENT], [1, 1, 4.4]],
   ['no long pause that precedes an outage', [SILENT, SILENT, SILENT, SILENT, 'given up'], [1, 1]],
   ['no silence that precedes a hold', [SILENT, 'held', 'given up'], []],
@@ -34,7 +34,7 @@ it.each<[string, Step[], number[], string?]>([
     expectedBitsPerSecond: null,
     onMos: (mos) => scores.push(Number(mos.toFixed(1))),
   });
-  const facts = { atMs: 0, bytes: 0, socketDrops: 0, roundTripMs: null, peerGoneMs: 0 };
+  const facts = { atMs: 0, bytes: 0, socketDrops: 0, roundTripMs: null, rtcpOverdueMs: 0 };
   for (const step of steps) {
     if (step === 'given up') meter.markLost(10_000);
     else if (step === 'held') meter.begin(facts);
@@ -65,7 +65,7 @@ it.each([
     expectedPacketsPerSecond: 50,
     onMos: undefined,
   });
-  meter.end({ atMs: 6000, bytes: packets * (packetMs * 8 + 40), socketDrops: 0, roundTripMs: null, peerGoneMs: 0 });
+  meter.end({ atMs: 6000, bytes: packets * (packetMs * 8 + 40), socketDrops: 0, roundTripMs: null, rtcpOverdueMs: 0 });
   expect(shares).toEqual([share]);
 });
 
@@ -76,11 +76,11 @@ it.each([
   { everyS: 30, untilS: 120, outages: 0 },
   { everyS: 5, untilS: 102, outages: 4 },
 ])('two minutes of a silent peer that reports every $everyS s until $untilS s have $outages intervals of outage', async (peer) => {
-  const network = createStillNetwork();
+  const network = createManualNetwork();
   let nowMs = 0;
   const engine = createMediaEngine({ nowMs: () => nowMs, network, random: () => 0.5, health: { taint() {}, socketDrops() {} } });
   const port = await engine.openPort({ host: '127.0.0.1', isMuxed: true });
-  const series = keepSeries();
+  const series = createRecordingSeries();
   engine.openStream({
     port,
     remote: { host: '127.0.0.1', port: 4000, rtcpPort: null, ssrc: 2 },

@@ -3,7 +3,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { type PacketScript, scriptBitsPerSecond, scriptPacketsPerSecond } from '../../node/media/packet-script.ts';
-import { PROFILES, patternScript, profileScript, videoScript } from '../../node/media/sources.ts';
+import { patternScript, profileScript, RTP_PROFILES, videoScript } from '../../node/media/sources.ts';
 import { pcapScript, wavScript } from '../../node/media/sources-files.ts';
 import { decodeG711 } from '../../node/wire/g711.ts';
 
@@ -229,7 +229,7 @@ describe('files', () => {
 
 describe('every script', () => {
   const all: [string, PacketScript][] = [
-    ...PROFILES.map((profile): [string, PacketScript] => [profile, profileScript(profile)]),
+    ...RTP_PROFILES.map((profile): [string, PacketScript] => [profile, profileScript(profile)]),
     ...opus.map((script): [string, PacketScript] => [`opus ${script.cycleMs}`, script]),
     ...videos.map((init): [string, PacketScript] => [`${init.codec} ${init.bitsPerSecond} ${init.framesPerSecond}`, videoScript(init)]),
     ['a WAV', unwrap(wavScript({ bytes: wav(8000), codec: 'PCMU', ptimeMs: 30 }))],

@@ -3,14 +3,14 @@
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
-import { Wheel } from '../../node/media/wheel.ts';
+import { IndexedTimerWheel } from '../../node/media/wheel.ts';
 
 const SLOT_MS = 0.25;
 
 describe('the timing wheel', () => {
   it('fires each entry once, at the first advance after its time', () => {
     const rng = createRng(7);
-    const wheel = new Wheel(1_000);
+    const wheel = new IndexedTimerWheel(1_000);
     const due = Array.from({ length: 2_000 }, () => 1_000 + rng.float() * 10_000);
     const fired = new Map<number, number>();
     for (const [entry, dueMs] of due.entries()) wheel.insert(entry, dueMs);
@@ -30,7 +30,7 @@ describe('the timing wheel', () => {
   });
 
   it('fires overdue entries after a stall of many revolutions, and entries inserted overdue', () => {
-    const wheel = new Wheel(0);
+    const wheel = new IndexedTimerWheel(0);
     const fired: number[] = [];
     wheel.insert(0, 5);
     wheel.insert(1, 30_000);
@@ -44,7 +44,7 @@ describe('the timing wheel', () => {
   });
 
   it('skips removed entries, also those removed by a callback, and reschedules reinserted ones', () => {
-    const wheel = new Wheel(0);
+    const wheel = new IndexedTimerWheel(0);
     const fired: number[] = [];
     for (const entry of [0, 1, 2, 3]) wheel.insert(entry, 10);
     wheel.remove(3);
@@ -61,7 +61,7 @@ describe('the timing wheel', () => {
   });
 
   it('lets a callback insert many more entries than the wheel ever had', () => {
-    const wheel = new Wheel(0);
+    const wheel = new IndexedTimerWheel(0);
     let count = 0;
     wheel.insert(0, 1);
     wheel.insert(1, 1);
@@ -76,7 +76,7 @@ describe('the timing wheel', () => {
   });
 
   it('reports when the next entry is due', () => {
-    const wheel = new Wheel(100);
+    const wheel = new IndexedTimerWheel(100);
     expect(wheel.quietUntilMs(20)).toBe(Number.POSITIVE_INFINITY);
     wheel.insert(0, 107.3);
     expect(wheel.quietUntilMs(20)).toBe(107.5);

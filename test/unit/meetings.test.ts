@@ -4,14 +4,14 @@ import { describe, expect, it } from 'vitest';
 import { meetingsIn } from '../../node/core/meetings.ts';
 import { createNode, step } from '../../node/core/node.ts';
 import type { NodeState } from '../../node/core/state.ts';
-import { createScribe } from '../support/scribe.ts';
+import { createLogBuilder } from '../support/scribe.ts';
 import { configOf } from '../support/story.ts';
 
 const fact = (meeting: number, id: string) => ({ meeting, values: { id } });
 
 /** Returns the log of a three-node swarm with a sealed roster, with meeting records from members and from an outsider. */
 function history() {
-  const scribe = createScribe();
+  const scribe = createLogBuilder();
   for (const node of ['n0', 'n1', 'n2', 'stranger']) scribe.hello(node);
   const manifest = scribe.manifest('n0');
   scribe.elect(1, 'seed', ['seed']);

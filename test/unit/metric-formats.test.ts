@@ -3,9 +3,9 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createHistogram, encode, record } from '../../node/report/histogram.ts';
-import { absorbWindow, createFamilies, FAMILY_BOUNDS } from '../../node/report/metric-families.ts';
-import { labelsOf, outsideName } from '../../node/report/metric-names.ts';
+import { createHistogram, encodeHistogram, recordInHistogram } from '../../node/report/histogram.ts';
+import { addWindowToFamilies, createFamilies, FAMILY_LIMITS } from '../../node/report/metric-families.ts';
+import { exportedNameOf, labelsOf } from '../../node/report/metric-names.ts';
 import type { MetricSnapshot } from '../../node/report/metric-snapshot.ts';
 import type { MetricDeclaration, Series, Window } from '../../node/report/stats-types.ts';
 import { otlpMetrics, otlpRejection } from '../../node/wire/otlp-metrics.ts';
@@ -25,7 +25,7 @@ const DECLARED: readonly MetricDeclaration[] = [
 function snapshotOf(windows: readonly Window[], seriesMax?: number): MetricSnapshot {
   const declarations = new Map(DECLARED.map((each) => [each.name, each]));
   const families = createFamilies({ declarations: () => declarations, ...(seriesMax === undefined ? {} : { seriesMax }) });
-  for (const window of windows) absorbWindow(families, window);
+  for (const window of windows) addWindowToFamilies(families, window);
   const source = { id: '12D3KooWx', name: 'node-1', vendor: 'aws', region: 'eu-central-1' };
   return {
     families: [...families.families.values()],
@@ -74,7 +74,7 @@ describe('names', () => {
     ['seen_total', 'counter', 'count', 'quilt_seen'],
     ['calls.über', 'counter', 'count', 'quilt_calls__ber'],
   ] as const)('%s (%s in %s) is %s', (metric, kind, unit, name) => {
-    expect(outsideName(metric, kind, unit).name).toBe(name);
+    expect(exportedNameOf(metric, kind, unit).name).toBe(name);
   });
 
   it('never merge two tags into one label or use reserved labels', () => {
@@ -91,8 +91,8 @@ describe('names', () => {
 
 describe('the exposition format', () => {
   it.each([false, true])('is valid and contains the values of the windows (OpenMetrics: %s)', (isOpen) => {
-    const { samples, complaints } = readExposition(prometheusText(snapshotOf(WINDOWS), isOpen), isOpen);
-    expect(complaints).toEqual([]);
+    const { samples, errors } = readExposition(prometheusText(snapshotOf(WINDOWS), isOpen), isOpen);
+    expect(errors).toEqual([]);
     const find = (name: string, labels: Record<string, string> = {}): number | undefined =>
       samples.find((each) => each.name === name && Object.entries(labels).every(([key, value]) => each.labels[key] === value))?.value;
     expect(samples.every(({ labels }) => labels.node === 'node-1' && labels.vendor === 'aws' && labels.region === 'eu-central-1')).toBe(
@@ -113,12 +113,12 @@ describe('the exposition format', () => {
 
   it('is parsed strictly, so that injected errors are detected', () => {
     const page = prometheusText(snapshotOf(WINDOWS), false);
-    const spoil = (from: string | RegExp, to: string): number => readExposition(page.replace(from, to)).complaints.length;
-    expect(spoil('quilt_data_sent_bytes_total{', 'quilt_data_sent{')).toBeGreaterThan(0);
-    expect(spoil('le="+Inf"} 5', 'le="+Inf"} 4')).toBeGreaterThan(0);
-    expect(spoil('\\"b', '"b')).toBeGreaterThan(0);
-    expect(spoil(/\n$/, '')).toBeGreaterThan(0);
-    expect(readExposition(page, true).complaints.length).toBeGreaterThan(0);
+    const corrupt = (from: string | RegExp, to: string): number => readExposition(page.replace(from, to)).errors.length;
+    expect(corrupt('quilt_data_sent_bytes_total{', 'quilt_data_sent{')).toBeGreaterThan(0);
+    expect(corrupt('le="+Inf"} 5', 'le="+Inf"} 4')).toBeGreaterThan(0);
+    expect(corrupt('\\"b', '"b')).toBeGreaterThan(0);
+    expect(corrupt(/\n$/, '')).toBeGreaterThan(0);
+    expect(readExposition(page, true).errors.length).toBeGreaterThan(0);
   });
 
   it('stays bounded, loses no counts, and does not merge metrics whose exported names collide', () => {
@@ -130,23 +130,23 @@ describe('the exposition format', () => {
     expect(found.some(({ labels }) => labels.overflow === 'true')).toBe(true);
     const clash = [counter('a.b', 1), counter('a_b', 2), counter('node_info', 9), counter('node_windows', 9)];
     const second = readExposition(prometheusText(snapshotOf([bare(clash)]), false));
-    expect(second.complaints).toEqual([]);
+    expect(second.errors).toEqual([]);
     expect(second.samples.find(({ name }) => name === 'quilt_a_b_total')?.value).toBe(1);
     expect(second.samples.find(({ name }) => name === 'quilt_outputs_overflow_total')?.value).toBe(3);
     expect(second.samples.find(({ name }) => name === 'quilt_node_windows_total')?.value).toBe(1);
-    const names = Array.from({ length: FAMILY_BOUNDS.familiesMax + 100 }, (_, index) => counter(`m${index}`, 1));
-    expect(readExposition(prometheusText(snapshotOf([bare(names)]), false)).types.size).toBeLessThanOrEqual(FAMILY_BOUNDS.familiesMax + 1);
+    const names = Array.from({ length: FAMILY_LIMITS.familiesMax + 100 }, (_, index) => counter(`m${index}`, 1));
+    expect(readExposition(prometheusText(snapshotOf([bare(names)]), false)).types.size).toBeLessThanOrEqual(FAMILY_LIMITS.familiesMax + 1);
   });
 
   it('puts every value into the correct bucket', () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 3_600_000 }), { minLength: 1, maxLength: 60 }), (values) => {
         const histogram = createHistogram();
-        for (const value of values) record(histogram, value);
-        const data = { kind: 'trend', histogram: encode(histogram), count: values.length, sum: 0, min: 0, max: 0 } as const;
+        for (const value of values) recordInHistogram(histogram, value);
+        const data = { kind: 'trend', histogram: encodeHistogram(histogram), count: values.length, sum: 0, min: 0, max: 0 } as const;
         const page = prometheusText(snapshotOf([bare([{ metric: 'http_req_duration', tags: {}, data }])]), false);
-        const { samples, complaints } = readExposition(page);
-        expect(complaints).toEqual([]);
+        const { samples, errors } = readExposition(page);
+        expect(errors).toEqual([]);
         for (const { labels, value } of samples.filter(({ name }) => name.endsWith('_bucket'))) {
           const le = labels.le === '+Inf' ? Number.POSITIVE_INFINITY : Number(labels.le) * 1000;
           expect(value).toBeGreaterThanOrEqual(values.filter((each) => each <= le).length);
@@ -195,13 +195,13 @@ describe('remote write', () => {
       expect(samples.map(({ wallMs }) => wallMs)).toEqual([1_700_000_005_250, 1_700_000_005_251]);
       expect(samples[1]?.bits).toBe(0x7ff0000000000002n);
     }
-    const figures = (list: readonly { name: string; labels: Readonly<Record<string, string>>; value: number }[]): string[] =>
+    const values = (list: readonly { name: string; labels: Readonly<Record<string, string>>; value: number }[]): string[] =>
       list.map(({ name, labels, value }) => JSON.stringify([name, Object.entries(labels).sort(), value])).sort();
     const read = series.map(({ labels: { __name__: name = '', instance, job, ...labels }, samples }) => {
       expect([instance, job]).toEqual(['12D3KooWx', 'quilt-swarm']);
       return { name, labels, value: samples[0]?.value ?? Number.NaN };
     });
-    expect(figures(read)).toEqual(figures(readExposition(prometheusText(snapshot, false)).samples));
+    expect(values(read)).toEqual(values(readExposition(prometheusText(snapshot, false)).samples));
     expect(remoteWriteBodies(snapshot, false).flatMap(readWriteRequest)[0]?.samples).toHaveLength(1);
   });
 

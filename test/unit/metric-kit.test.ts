@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { chooseSources, entriesOfFile, entryOfFlag } from '../../node/metrics/kit/choose.ts';
-import { KEPT_FILE, type Pulled, withKept } from '../../node/metrics/kit/kept.ts';
+import { mergeWithSaved, type PulledReading, SAVED_READINGS_FILE } from '../../node/metrics/kit/kept.ts';
 import { beginReading } from '../../node/metrics/kit/reading.ts';
 import { pulledSources, scratchFolder } from '../support/source-lab.ts';
 
@@ -43,7 +43,7 @@ it('accepts the example file from the manual', () => {
 
 it('downsampling a long series keeps its spike, dip and gap', () => {
   const findings = beginReading('any', { fromMs: 0, toMs: 10_000_000 });
-  const add = findings.line({ name: 'load', tags: {}, unit: 'count' });
+  const add = findings.addSeries({ name: 'load', tags: {}, unit: 'count' });
   for (let second = 0; second < 10_000; second++)
     if (second <= 5000 || second >= 6000) add(second * 1000, { 777: 99, 8888: -1 }[second] ?? 5);
   const { series, missing } = findings.end();
@@ -55,7 +55,7 @@ it('downsampling a long series keeps its spike, dip and gap', () => {
 
 it('keeps the highest of many series, and masks secrets in their tags', () => {
   const findings = beginReading('any', { fromMs: 0, toMs: 1000 }, ['hush']);
-  for (let host = 1; host <= 50; host++) findings.line({ name: 'load', tags: { url: `${host}?hush` }, unit: 'count' })(0, host);
+  for (let host = 1; host <= 50; host++) findings.addSeries({ name: 'load', tags: { url: `${host}?hush` }, unit: 'count' })(0, host);
   const { series, missing } = findings.end();
   expect(series.at(-1)?.tags).toEqual({ url: '39?[secret]' });
   expect(missing[0]?.text).toContain('12 of 50 series');
@@ -63,15 +63,15 @@ it('keeps the highest of many series, and masks secrets in their tags', () => {
 
 it('the run folder keeps data that the source no longer has', () => {
   const folder = scratchFolder();
-  const pulled = (question: string, ...values: number[]): Pulled => ({
+  const pulled = (question: string, ...values: number[]): PulledReading => ({
     question,
     reading: { source: 'any', series: [{ name: 'load', tags: {}, unit: 'count', atMs: values, values }], markers: [], missing: [] },
   });
-  const shown = (...fresh: Pulled[]) => withKept(folder, 'run', fresh)[0]?.series[0]?.values;
+  const shown = (...fresh: PulledReading[]) => mergeWithSaved(folder, 'run', fresh)[0]?.series[0]?.values;
   expect([shown(pulled('a', 1, 2)), shown(), shown(pulled('a', 2)), shown(pulled('b'))]).toEqual(Array(4).fill([1, 2]));
   expect([shown(pulled('b', 3)), shown()]).toEqual([[3], [3]]);
-  expect(withKept(folder, 'another', [])).toMatchObject([{ source: KEPT_FILE, series: [] }]);
-  writeFileSync(join(folder, KEPT_FILE), '{"sourcesVersion":1');
-  expect(withKept(folder, 'run', [])[0]?.missing[0]?.text).toContain('corrupt');
-  expect(withKept(join(folder, 'gone'), 'run', [pulled('a', 1)])[1]?.missing[0]?.text).toContain('could not be saved');
+  expect(mergeWithSaved(folder, 'another', [])).toMatchObject([{ source: SAVED_READINGS_FILE, series: [] }]);
+  writeFileSync(join(folder, SAVED_READINGS_FILE), '{"sourcesVersion":1');
+  expect(mergeWithSaved(folder, 'run', [])[0]?.missing[0]?.text).toContain('corrupt');
+  expect(mergeWithSaved(join(folder, 'gone'), 'run', [pulled('a', 1)])[1]?.missing[0]?.text).toContain('could not be saved');
 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { LOST_PART } from '../../node/report/lost-parts.ts';
-import { type Mishap, mishapEvents, noteMishaps } from '../../node/report/mishaps.ts';
+import { type GeneratorIncident, incidentEvents, recordIncidents } from '../../node/report/mishaps.ts';
 import type { GeneratorHealth, Window } from '../../node/report/stats-types.ts';
 
 const HEALTH: GeneratorHealth = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
@@ -15,13 +15,13 @@ const window = (number: number, durationMs: number, health: Partial<GeneratorHea
 });
 
 it('reports each generator incident once, with its time and duration', () => {
-  const mishaps: Mishap[] = [];
-  noteMishaps(mishaps, 'a', window(1, 1000, { loopDelayMsMax: 900 }));
+  const mishaps: GeneratorIncident[] = [];
+  recordIncidents(mishaps, 'a', window(1, 1000, { loopDelayMsMax: 900 }));
   // The workers report the same pause in a later window.
-  noteMishaps(mishaps, 'a', window(7, 1000, { loopDelayMsMax: 4100 }));
-  noteMishaps(mishaps, 'a', window(2, 5000, { loopDelayMsMax: 4000 }));
-  noteMishaps(mishaps, 'b', window(3, 1000, { tainted: [LOST_PART.worker] }));
-  const events = mishapEvents(mishaps, new Map([['a', 'node-1']]));
+  recordIncidents(mishaps, 'a', window(7, 1000, { loopDelayMsMax: 4100 }));
+  recordIncidents(mishaps, 'a', window(2, 5000, { loopDelayMsMax: 4000 }));
+  recordIncidents(mishaps, 'b', window(3, 1000, { tainted: [LOST_PART.worker] }));
+  const events = incidentEvents(mishaps, new Map([['a', 'node-1']]));
   expect(events.map(({ atSwarmMs, text }) => `${atSwarmMs} ${text}`)).toEqual([
     '4000 a worker of b died',
     '7000 node-1 was unresponsive for 4 s',

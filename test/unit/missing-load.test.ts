@@ -2,7 +2,7 @@
 // only reported slightly late.
 
 import { expect, it } from 'vitest';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
 import { missingLoad } from '../../node/report/missing-load.ts';
 import type { Window } from '../../node/report/stats-types.ts';
 import { summarize } from '../../node/report/summary.ts';
@@ -21,7 +21,7 @@ function missingIn(planned: (second: number) => number, ownedAt: (second: number
       const load = [{ group: 'g', owned, active: owned, started: 0, finished: 0, failed: 0, claims: [] }];
       const startMs = T0_MS + second * 1000 + node * 300;
       const window: Window = { number: second + 2, startMs, durationMs: 1000, series: [], errors: [], load, health: HEALTH };
-      absorb(aggregate, `n${node}`, window);
+      addWindowToAggregate(aggregate, `n${node}`, window);
     }
   }
   const active = Array.from({ length: SECONDS + 1 }, (_, second) => planned(second));
@@ -52,7 +52,7 @@ it('is zero in the gaps that a clock step leaves between windows', () => {
   const load = [{ group: 'g', owned: 900, active: 900, started: 0, finished: 0, failed: 0, claims: [] }];
   for (let second = 0; second < SECONDS; second++) {
     const startMs = T0_MS + second * 1000 + (second < 12 ? 0 : 80);
-    absorb(aggregate, 'n0', { number: second + 1, startMs, durationMs: 1000, series: [], errors: [], load, health: HEALTH });
+    addWindowToAggregate(aggregate, 'n0', { number: second + 1, startMs, durationMs: 1000, series: [], errors: [], load, health: HEALTH });
   }
   const plannedCurve = { stepMs: 1000, total: active, groups: [{ name: 'g', active }] };
   expect(missingLoad(aggregate, { t0SwarmMs: T0_MS, endSwarmMs: T0_MS + SECONDS * 1000, plannedCurve }).size).toBe(0);
@@ -74,7 +74,7 @@ it.each([
   for (const [index, second] of seconds.entries()) {
     const tainted = second === 3 ? ['other programs used the CPU'] : second === backAtS && backAtS > 18 ? ['node restarted'] : [];
     const load = [{ owned: second < 18 ? 10 : 0, started: second === 0 ? 10 : 0 }];
-    absorb(aggregate, 'n0', makeWindow({ number: index + 1, startMs: T0_MS + second * 1000, load, tainted }));
+    addWindowToAggregate(aggregate, 'n0', makeWindow({ number: index + 1, startMs: T0_MS + second * 1000, load, tainted }));
   }
   const active = Array.from({ length: SECONDS + 1 }, () => 10);
   const endSwarmMs = T0_MS + SECONDS * 1000;

@@ -4,13 +4,18 @@ import { afterEach, expect, it, vi } from 'vitest';
 import type { BundleServer } from '../../bootstrap/bundle-server.ts';
 import type { Instance } from '../../bootstrap/cloud.ts';
 import type { FleetPart } from '../../bootstrap/fleet-record.ts';
-import { type Arrivals, consoleCommands, questionOf, watchArrivals } from '../../node/commands/parts/missing-machines.ts';
+import {
+  consoleCommands,
+  diagnoseMissingInstances,
+  type JoinProgress,
+  watchInstanceJoins,
+} from '../../node/commands/parts/missing-machines.ts';
 import type { NodeProcess } from '../../node/runtime/node-contract.ts';
 
 const bundle = { served: 0, blocks: 0, bytes: 0, refused: 0, asked: 0, fetched: 0 };
-const arrivals: Arrivals = { wanted: 3, joined: 0, bundle, host: 'load.example.org', bundlePort: 4002, meshPort: 4001 };
+const arrivals: JoinProgress = { wanted: 3, joined: 0, bundle, host: 'load.example.org', bundlePort: 4002, meshPort: 4001 };
 
-it.each<[string, Partial<Arrivals>, string | null]>([
+it.each<[string, Partial<JoinProgress>, string | null]>([
   [
     'no instance requested the program',
     {},
@@ -30,7 +35,7 @@ it.each<[string, Partial<Arrivals>, string | null]>([
   ['some joined', { joined: 1, bundle: { ...bundle, asked: 90, fetched: 5 } }, '1 of 3 instances joined, and 3 downloaded the program'],
   ['all joined', { joined: 3 }, null],
 ])('%s', (_title, changes, question) => {
-  const asked = questionOf({ ...arrivals, ...changes });
+  const asked = diagnoseMissingInstances({ ...arrivals, ...changes });
   if (question === null) expect(asked).toBeNull();
   else expect(asked).toContain(question);
 });
@@ -58,7 +63,7 @@ it('reports while the instances still exist and again at the end, but not after 
   vi.useFakeTimers();
   const status = { phase: 'forming', node: 'seed', nodes: [{ node: 'seed', state: 'candidate' }] };
   const watched = () =>
-    watchArrivals({
+    watchInstanceJoins({
       node: { status: () => status } as unknown as NodeProcess,
       server: { port: 4002, counters: () => bundle } as unknown as BundleServer,
       parts: [{ cloud: 'openstack', order: { orderId: 'openstack-0' } }] as unknown as readonly FleetPart[],

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { commonestTaintCause } from '../../node/report/taint-causes.ts';
+import { mostFrequentTaintCause } from '../../node/report/taint-causes.ts';
 import { createHealthMonitor } from '../../node/runtime/health.ts';
 import { monitorAllowances } from '../../node/runtime/network-allowances.ts';
 
@@ -58,7 +58,7 @@ it('taints one window for each reading in which a counter grew', async () => {
     ['bw_in_allowance_exceeded', cause],
     ['conntrack_allowance_exceeded', cause],
   ]);
-  expect(commonestTaintCause({ [cause]: 2 })).toBe('network-allowance');
+  expect(mostFrequentTaintCause({ [cause]: 2 })).toBe('network-allowance');
   expect(new Set(calls())).toEqual(new Set(['-S ens5']));
 });
 

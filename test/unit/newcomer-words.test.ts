@@ -3,33 +3,35 @@
 
 import { expect, it } from 'vitest';
 
-import { boardView } from '../../node/report/board-view.ts';
-import { troubleOf } from '../../node/report/cause-words.ts';
+import { dashboardView } from '../../node/report/board-view.ts';
+import { diagnoseError } from '../../node/report/cause-words.ts';
 import type { ThresholdResult } from '../../node/report/summary-types.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry.ts';
 import { parseScenario } from '../../scenarios/parse.ts';
-import { sampleAggregate, sampleBoardFacts } from '../support/sample-run.ts';
+import { sampleAggregate, sampleDashboardFacts } from '../support/sample-run.ts';
 
 it('no threshold is shown as failed while the swarm forms', () => {
   const counted = { selector: 'http_reqs', expression: 'rate>10', unit: 'count', observed: 0, limit: 10, abortOnFail: false } as const;
   const thresholds: ThresholdResult[] = [{ ...counted, state: 'fail' }];
   const troublesIn = (phase: 'forming' | 'claiming' | 'running') =>
-    boardView(sampleAggregate(2), sampleBoardFacts({ phase, thresholds })).troubles.filter(({ text }) => text.startsWith('threshold'));
+    dashboardView(sampleAggregate(2), sampleDashboardFacts({ phase, thresholds })).troubles.filter(({ text }) =>
+      text.startsWith('threshold'),
+    );
   expect([troublesIn('forming'), troublesIn('claiming')]).toEqual([[], []]);
   expect(troublesIn('running')).toHaveLength(1);
 });
 
 it('a service that resets every connection gets a hint about TLS', () => {
-  expect(troubleOf({ cause: 'reset', example: 'GET / at shop:443: read ECONNRESET' }).deadRemedy).toContain('https://');
+  expect(diagnoseError({ cause: 'reset', example: 'GET / at shop:443: read ECONNRESET' }).unresponsiveHint).toContain('https://');
 });
 
 it('a rejected WebSocket handshake gets a hint about Socket.IO', () => {
-  const { text, remedy } = troubleOf({ cause: 'status-400', example: 'the upgrade was answered with 400' });
-  expect([text, remedy]).toEqual([
+  const { text, hint } = diagnoseError({ cause: 'status-400', example: 'the upgrade was answered with 400' });
+  expect([text, hint]).toEqual([
     'the WebSocket handshake returned 400',
     expect.stringMatching(/`protocol: socket\.io`.*\/socket\.io\/\?EIO=4&transport=websocket/),
   ]);
-  expect(troubleOf({ cause: 'status-400', example: 'GET / answered 400' }).text).toBe('status 400');
+  expect(diagnoseError({ cause: 'status-400', example: 'GET / answered 400' }).text).toBe('status 400');
 });
 
 it.each([
@@ -37,7 +39,7 @@ it.each([
   ['dtls-closed', '', 'when the publisher leaves'],
   ['restart-refused', '', 'ice.restartEvery'],
 ])('%s from a media server has a hint', (cause, example, remedy) => {
-  expect(troubleOf({ cause, example }).remedy).toContain(remedy);
+  expect(diagnoseError({ cause, example }).hint).toContain(remedy);
 });
 
 it('a request with a body and no method is sent as a GET, with a warning', async () => {

@@ -8,24 +8,24 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createDirStore } from '../../node/adapters/dir-store.ts';
 import { LIST_NAME } from '../../node/artifacts/manifest.ts';
-import { type ArtifactStore, refused } from '../../node/artifacts/store.ts';
+import { type ArtifactStore, storeFailure } from '../../node/artifacts/store.ts';
 import { summarize } from '../../node/report/summary.ts';
 import { withArtifacts } from '../../node/report/summary-artifacts.ts';
 import type { ArtifactsSummary, Summary } from '../../node/report/summary-types.ts';
 import { createNodeArtifacts, type NodeArtifacts, UPLOAD_MS_MAX } from '../../node/runtime/node-artifacts.ts';
 import { renderSummary } from '../../tools/scoreboard/summary.ts';
-import { createHandClock, type HandClock } from '../support/hand-clock.ts';
+import { createManualRuntimeClock, type ManualRuntimeClock } from '../support/hand-clock.ts';
 import { sampleAggregate, sampleFacts } from '../support/sample-run.ts';
 import { until } from '../support/until.ts';
 
 let root: string;
-let clock: HandClock;
+let clock: ManualRuntimeClock;
 let notes: string[];
 let store: ArtifactStore;
 const log = { info: () => {}, warn: () => {}, error: () => {}, flush: () => {}, tail: () => [] };
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'quilt-node-artifacts-'));
-  clock = createHandClock();
+  clock = createManualRuntimeClock();
   notes = [];
   store = createDirStore({ path: join(root, 'store') });
 });
@@ -74,7 +74,7 @@ describe('a node at shutdown', { timeout: 30_000 }, () => {
     store = {
       ...store,
       putFile: (key, _path, { signal }) =>
-        new Promise((resolve) => signal.addEventListener('abort', () => resolve(refused('aborted', key, '')))),
+        new Promise((resolve) => signal.addEventListener('abort', () => resolve(storeFailure('aborted', key, '')))),
     };
     const patient = nodeOf('patient');
     expect(patient.waitingFor()).toBeNull();
@@ -90,7 +90,7 @@ describe('a node at shutdown', { timeout: 30_000 }, () => {
   });
 
   it('does not wait for a store that denies access', async () => {
-    store = { ...store, putFile: async (key) => refused('denied', key, 'ask somebody') };
+    store = { ...store, putFile: async (key) => storeFailure('denied', key, 'ask somebody') };
     await within(nodeOf('stranger').finish(), 30_000);
     expect(notes.filter((note) => note.includes('ask somebody'))).toHaveLength(1);
   });
@@ -145,7 +145,7 @@ describe('the survey', { timeout: 30_000 }, () => {
   it('reports when it cannot list the store', async () => {
     const seed = nodeOf('seed');
     await within(seed.finish(), 5_000);
-    store.list = async () => refused('denied', 'no entry', 'ask somebody');
+    store.list = async () => storeFailure('denied', 'no entry', 'ask somebody');
     const artifacts = await within(seed.survey({ summary: summaryWith(['seed', 'finished']), peers: () => [], isAuthor: false }), 5_000);
     expect(artifacts?.problem).toContain('no entry');
   });

@@ -2,8 +2,8 @@
 // event log.
 
 import { describe, expect, it } from 'vitest';
-import type { Report } from '../../node/core/events.ts';
-import { createBreaches, noteBreaches, noteEnd, noteFound } from '../../node/report/breaches.ts';
+import type { NodeReportEvent } from '../../node/core/events.ts';
+import { createBreaches, noteBreaches, noteMetAfterTakeover, noteMetAtEnd } from '../../node/report/breaches.ts';
 import { bandsOf, type Note, type NoteKind } from '../../node/report/notes.ts';
 import type { ThresholdResult } from '../../node/report/summary-types.ts';
 import { type EventNote, noteOf } from '../../node/runtime/node-names.ts';
@@ -12,14 +12,21 @@ import { createEventLog } from '../../tools/console/server/event-log.ts';
 const all = new Set<NoteKind>(['election', 'loss', 'move', 'scale', 'threshold', 'fault', 'leave']);
 
 /** Returns the bands for core reports at these times. */
-function bands(reports: readonly (readonly [atMs: number, report: Report])[]): unknown[] {
+function bands(reports: readonly (readonly [atMs: number, report: NodeReportEvent])[]): unknown[] {
   const rows = reports.map(([atMs, report]) => ({ atMs, ...noteOf(report, (node) => node, 'self') }));
   return bandsOf(rows, all).map(({ kind, fromMs, toMs }) => [kind, fromMs, toMs]);
 }
 
-const down = (node: string, shards: number): Report => ({ event: 'down', node, silentMs: 7000, shards });
-const moved = (from: string, to: string, isFirst: boolean): Report => ({ event: 'moved', shards: 1, from, to, handover: 1, isFirst });
-const takenOver = (lost: readonly string[]): Report => ({ event: 'taken-over', handover: 1, shards: 2, lost, tookMs: 1000 });
+const down = (node: string, shards: number): NodeReportEvent => ({ event: 'down', node, silentMs: 7000, shards });
+const moved = (from: string, to: string, isFirst: boolean): NodeReportEvent => ({
+  event: 'moved',
+  shards: 1,
+  from,
+  to,
+  handover: 1,
+  isFirst,
+});
+const takenOver = (lost: readonly string[]): NodeReportEvent => ({ event: 'taken-over', handover: 1, shards: 2, lost, tookMs: 1000 });
 
 describe('notes of the core', () => {
   it('make a loss a band from the last message until the takeover, and the handover a separate band', () => {
@@ -55,8 +62,8 @@ describe('notes of the core', () => {
   });
 
   it('make an election a band from the start of the silence, and the first election an instant', () => {
-    const coordinator: Report = { event: 'coordinator', node: 'a', term: 1 };
-    const silent: Report = { event: 'coordinator-silent', node: 'a', silentMs: 2500 };
+    const coordinator: NodeReportEvent = { event: 'coordinator', node: 'a', term: 1 };
+    const silent: NodeReportEvent = { event: 'coordinator-silent', node: 'a', silentMs: 2500 };
     const rounds = [
       [1000, coordinator],
       [10_000, silent],
@@ -72,7 +79,7 @@ describe('notes of the core', () => {
   });
 
   it('make each scale factor a band, until the load is back to plan', () => {
-    const scaled = (group: string, factor: number): Report => ({ event: 'scaled', group, factor, fromMs: 0, agoMs: 500 });
+    const scaled = (group: string, factor: number): NodeReportEvent => ({ event: 'scaled', group, factor, fromMs: 0, agoMs: 500 });
     const orders = [
       [1000, scaled('callers', 2)],
       [5000, scaled('*', 0)],
@@ -112,13 +119,13 @@ describe('thresholds', () => {
       'threshold met again: m p(95)<200, measured 150 ms',
     ]);
     expect(bandsOf(notes, all).map(({ fromMs, toMs }) => [fromMs, toMs])).toEqual([[2000, 5000]]);
-    expect(noteEnd(notes, [result('pass')]), 'already reported').toEqual([]);
+    expect(noteMetAtEnd(notes, [result('pass')]), 'already reported').toEqual([]);
   });
 
   it('are reported as met at the end if they recovered too late for an event', () => {
     const notes = noteBreaches(createBreaches(), [result('fail')], 0);
-    expect(noteEnd(notes, [result('fail')])).toEqual([]);
-    const ended = noteEnd(notes, [result('pass')]);
+    expect(noteMetAtEnd(notes, [result('fail')])).toEqual([]);
+    const ended = noteMetAtEnd(notes, [result('pass')]);
     expect(ended.map(({ text }) => text)).toEqual(['threshold met at the end: m p(95)<200, measured 150 ms']);
     const rows = [...notes.map((note) => ({ ...note, atMs: 1000 })), ...ended.map((note) => ({ ...note, atMs: 3000 }))];
     expect(bandsOf(rows, all).map(({ fromMs, toMs }) => [fromMs, toMs])).toEqual([[1000, 3000]]);
@@ -137,14 +144,14 @@ it("a breach reported by a lost coordinator ends with its successor's evaluation
   });
   const before = noteBreaches(createBreaches(), [threshold('a', 'fail'), threshold('b', 'fail')], 0);
   const now = [threshold('a', 'pass'), threshold('b', 'fail'), threshold('c', 'pass')];
-  const after = [...noteFound(now), ...noteBreaches(createBreaches(), now, 0)];
+  const after = [...noteMetAfterTakeover(now), ...noteBreaches(createBreaches(), now, 0)];
   const rows = [...before.map((note) => ({ ...note, atMs: 1000 })), ...after.map((note) => ({ ...note, atMs: 9000 }))];
   expect(bandsOf(rows, all).map(({ kind, fromMs, toMs }) => [kind, fromMs, toMs])).toEqual([
     ['threshold', 1000, 9000],
     ['threshold', 1000, 9000],
     ['threshold', 9000, null],
   ]);
-  expect(noteFound([threshold('a', 'no-samples')])).toEqual([]);
+  expect(noteMetAfterTakeover([threshold('a', 'no-samples')])).toEqual([]);
 });
 
 describe('the event log of the console', () => {
@@ -158,9 +165,9 @@ describe('the event log of the console', () => {
 
   it('stores each note once, and returns the new ones', () => {
     const log = createEventLog();
-    log.take('a', [note(1, 10, 'one'), note(2, 20, 'two')]);
+    log.add('a', [note(1, 10, 'one'), note(2, 20, 'two')]);
     const { count, version } = log;
-    log.take('a', [note(2, 20, 'two'), note(3, 30, 'three')]);
+    log.add('a', [note(2, 20, 'two'), note(3, 30, 'three')]);
     expect(texts(log)).toEqual(['one', 'two', 'three']);
     expect(texts(log, count)).toEqual(['three']);
     expect(log.version).toBe(version);
@@ -168,17 +175,17 @@ describe('the event log of the console', () => {
 
   it('changes its version when older notes are inserted', () => {
     const log = createEventLog();
-    log.take('a', [note(3, 30, 'three')]);
+    log.add('a', [note(3, 30, 'three')]);
     const { version } = log;
-    log.take('a', [note(1, 10, 'one'), note(2, 20, 'two'), note(3, 30, 'three')]);
+    log.add('a', [note(1, 10, 'one'), note(2, 20, 'two'), note(3, 30, 'three')]);
     expect(texts(log)).toEqual(['one', 'two', 'three']);
     expect(log.version).not.toBe(version);
   });
 
   it("keeps a lost coordinator's notes and continues with its successor's, without duplicates", () => {
     const log = createEventLog();
-    log.take('a', [note(1, 10_000, 'joined'), note(2, 60_000, 'threshold not met')]);
-    log.take('b', [note(1, 10_001, 'joined'), note(2, 60_003, 'threshold not met'), note(3, 66_000, 'b is coordinator')]);
+    log.add('a', [note(1, 10_000, 'joined'), note(2, 60_000, 'threshold not met')]);
+    log.add('b', [note(1, 10_001, 'joined'), note(2, 60_003, 'threshold not met'), note(3, 66_000, 'b is coordinator')]);
     expect(texts(log)).toEqual(['joined', 'threshold not met', 'b is coordinator']);
   });
 });

@@ -13,7 +13,7 @@ import { expect, it } from 'vitest';
 import type { CloudComponents } from '../../bootstrap/cloud.ts';
 import { cloudTypes } from '../../bootstrap/clouds/openstack/index.ts';
 import { openstackSettings } from '../../bootstrap/clouds/openstack/profiles.ts';
-import { endProgram } from '../../bootstrap/clouds/openstack/self-end.ts';
+import { selfDeleteScript } from '../../bootstrap/clouds/openstack/self-end.ts';
 import { selfSigned } from '../../tools/self-signed.ts';
 import { needs } from '../support/parts.ts';
 
@@ -60,7 +60,7 @@ it.skipIf(python.isMissing)(python.title("a provider's private CA is trusted whe
     expect(await listed()).toMatchObject({ problems: [{ message: expect.stringContaining('as ordered') }] });
     const settings = openstackSettings((name) => values[name]);
     const region = settings.ok ? settings.value('RegionOne') : settings;
-    const program = endProgram(`${url}/end`, `${url}/compute`, region.ok ? region.value.authority : '');
+    const program = selfDeleteScript(`${url}/end`, `${url}/compute`, region.ok ? region.value.caCertificates : '');
     await promisify(execFile)('python3', ['-c', program.replace('in 2, 4', 'in 0.01, 4'), url]);
     const login = ['GET /openstack/latest/meta_data.json', 'POST /end/auth/tokens'];
     expect(asked.slice(-5)).toEqual([...login, ...login, 'DELETE /compute/servers/m1']);

@@ -2,9 +2,9 @@
 // failed instance.
 
 import { describe, expect, it } from 'vitest';
-import { causeOf, causeOfFault, errorIn } from '../../bootstrap/clouds/openstack/refusals.ts';
+import { causeOfFault, openStackErrorCause, parseOpenStackError } from '../../bootstrap/clouds/openstack/refusals.ts';
 import { serverBody } from '../../bootstrap/clouds/openstack/server.ts';
-import { stackOrder } from '../support/clouds/openstack-lab.ts';
+import { openStackLaunchRequest } from '../support/clouds/openstack-lab.ts';
 
 describe('an error', () => {
   it.each([
@@ -21,7 +21,7 @@ describe('an error', () => {
     [400, 'null', null, 'invalid'],
     [503, '[]', null, 'vendor'],
   ])('with status %i and body %s is classified', (status, text, retryAfter, cause) => {
-    expect(causeOf(errorIn(status, text, retryAfter))).toBe(cause);
+    expect(openStackErrorCause(parseOpenStackError(status, text, retryAfter))).toBe(cause);
   });
 
   it('of an instance is classified by its fault message', () => {
@@ -33,6 +33,6 @@ describe('an error', () => {
 
   it('is thrown for a flavor that was not resolved', () => {
     const facts = { flavors: new Map(), image: { id: 'i', minDiskGb: 1 }, networks: null };
-    expect(() => serverBody(stackOrder('v3'), 0, { zone: null, machineType: 'x' }, facts, null)).toThrow(/was not resolved/);
+    expect(() => serverBody(openStackLaunchRequest('v3'), 0, { zone: null, machineType: 'x' }, facts, null)).toThrow(/was not resolved/);
   });
 });

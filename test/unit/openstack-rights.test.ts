@@ -3,7 +3,7 @@
 
 import { expect, it } from 'vitest';
 import { accessRules, renderAccessRules } from '../../bootstrap/clouds/openstack/permissions.ts';
-import { openOn, openStackLab, stackOrder } from '../support/clouds/openstack-lab.ts';
+import { createOpenStackHarness, openOn, openStackLaunchRequest } from '../support/clouds/openstack-lab.ts';
 
 const never = new AbortController().signal;
 
@@ -20,7 +20,7 @@ const allows = ({ service, method, path }: Rule, call: string): boolean => {
 };
 
 it('allows every call that a restricted credential makes, and no other', async () => {
-  const lab = await openStackLab('v3');
+  const lab = await createOpenStackHarness('v3');
   try {
     // With this kind of login, no credentials are created for instances.
     const environment = {
@@ -29,7 +29,7 @@ it('allows every call that a restricted credential makes, and no other', async (
       OS_APPLICATION_CREDENTIAL_SECRET: 'credsecret',
     };
     const cloud = await openOn(lab.fake, environment);
-    const order = stackOrder('v3', { address: 'reserved', count: 1 });
+    const order = openStackLaunchRequest('v3', { address: 'reserved', count: 1 });
     expect(await cloud.validate(order)).toEqual([]);
     await cloud.launch(order, never);
     for (let looks = 0; looks < 3; looks++) {

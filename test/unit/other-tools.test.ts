@@ -1,7 +1,7 @@
 // Tests the errors for files from other tools that are given in place of a scenario.
 
 import { expect, it } from 'vitest';
-import { importScenario, noScenario } from '../../scenarios/import-scenario.ts';
+import { foreignFileProblem, importScenario } from '../../scenarios/import-scenario.ts';
 
 it.each([
   ['visit.har', '{"log": {"entries": []}}', 'is a HAR file, not a scenario', 'convert it with quilt-swarm new --from visit.har'],
@@ -9,7 +9,7 @@ it.each([
   ['visit.har', '', 'is a HAR file, not a scenario', 'convert it with quilt-swarm new --from visit.har'],
   ['a.sh', '#!/bin/sh\n\ncurl http://h/', 'is a file of curl commands, not a scenario', 'convert it with quilt-swarm new --from a.sh'],
 ])('%s must be converted to a scenario first', (name, text, message, hint) => {
-  expect(noScenario({ name, text })).toEqual({ code: 'QUILT_IMPORT', file: name, message, hint });
+  expect(foreignFileProblem({ name, text })).toEqual({ code: 'QUILT_IMPORT', file: name, message, hint });
 });
 
 it.each([
@@ -21,7 +21,7 @@ it.each([
   ['shop.json', '{"info": {"_postman_id": "1", "name": "curl shop"}}', 'a Postman collection'],
 ])('%s is recognized, and the hint suggests an alternative', (name, text, about) => {
   const hint = expect.stringContaining('quilt-swarm new --from');
-  expect(noScenario({ name, text })).toMatchObject({ message: `is ${about}, not a scenario`, hint });
+  expect(foreignFileProblem({ name, text })).toMatchObject({ message: `is ${about}, not a scenario`, hint });
   expect(importScenario({ name, text })).toMatchObject({
     ok: false,
     problems: [{ message: `is ${about}, which cannot be imported`, hint }],
@@ -29,9 +29,9 @@ it.each([
 });
 
 it('a k6 script is pointed to the migration guide', () => {
-  expect(noScenario({ name: 't.js', text: "import http from 'k6/http';" })?.hint).toMatch(/^scenarios\/COMING-FROM\.md/);
+  expect(foreignFileProblem({ name: 't.js', text: "import http from 'k6/http';" })?.hint).toMatch(/^scenarios\/COMING-FROM\.md/);
 });
 
 it('an invalid scenario is not mistaken for another format that it mentions', () => {
-  expect(noScenario({ name: 'a.yaml', text: '# like curl http://h/\nname: a\ngruops: {}\n# from k6' })).toBeNull();
+  expect(foreignFileProblem({ name: 'a.yaml', text: '# like curl http://h/\nname: a\ngruops: {}\n# from k6' })).toBeNull();
 });

@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 import { httpMetrics } from '../../node/endpoints/http/metrics.ts';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
-import { createHistogram, encode, extremesOf, record } from '../../node/report/histogram.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
+import { createHistogram, encodeHistogram, extremesOf, recordInHistogram } from '../../node/report/histogram.ts';
 import { outagesOf } from '../../node/report/outages.ts';
 import type { SeriesData, Window } from '../../node/report/stats-types.ts';
 
@@ -24,8 +24,8 @@ function outagesIn(at: (second: number) => Second, planned?: (second: number) =>
   for (let second = 0; second < SECONDS; second++) {
     const { good = 0, bad = 0, repeated = 0, isTainted = false, longestMs = 5 } = at(second);
     const waits = createHistogram();
-    record(waits, longestMs);
-    const trend: SeriesData = { kind: 'trend', histogram: encode(waits), ...extremesOf(waits) };
+    recordInHistogram(waits, longestMs);
+    const trend: SeriesData = { kind: 'trend', histogram: encodeHistogram(waits), ...extremesOf(waits) };
     const tags = { group: 'g' };
     const data: SeriesData = { kind: 'rate', pass: bad, total: good + bad };
     const window: Window = {
@@ -45,7 +45,7 @@ function outagesIn(at: (second: number) => Second, planned?: (second: number) =>
       load: [{ group: 'g', owned: 9, active: 9, started: 0, finished: 0, failed: 0, claims: [] }],
       health: { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: isTainted ? ['cpu'] : [] },
     };
-    absorb(aggregate, 'n', window);
+    addWindowToAggregate(aggregate, 'n', window);
   }
   const types = [{ type: 'http', metrics: httpMetrics }];
   const active = planned === undefined ? [] : Array.from({ length: SECONDS + 1 }, (_, second) => planned(second));

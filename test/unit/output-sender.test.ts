@@ -3,23 +3,23 @@
 
 import { describe, expect, it } from 'vitest';
 import { parseListenAddress } from '../../node/base/host-port.ts';
-import { headersOf, outputUrl } from '../../node/outputs/address.ts';
-import { type Answer, createSender, retryAfterMs } from '../../node/outputs/sender.ts';
-import { createHandClock } from '../support/hand-clock.ts';
+import { outputUrl, parseOutputHeaders } from '../../node/outputs/address.ts';
+import { type BatchResponse, createBatchSender, retryAfterMs } from '../../node/outputs/sender.ts';
+import { createManualRuntimeClock } from '../support/hand-clock.ts';
 
-const good: Answer = { status: 200, retryAfter: null, text: '{}' };
+const good: BatchResponse = { status: 200, retryAfter: null, text: '{}' };
 const body = (mark: number, size = 1): Uint8Array => new Uint8Array(size).fill(mark);
 
 /**
  * `answers` has one response per attempt, and the last one repeats. An error is a failed connection; 'hang' ends only
  * when the signal aborts it.
  */
-function lab(answers: readonly (Answer | Error | 'hang')[]) {
-  const clock = createHandClock();
+function createHarness(answers: readonly (BatchResponse | Error | 'hang')[]) {
+  const clock = createManualRuntimeClock();
   const startMs = clock.nowMs();
   const attempts: { atMs: number; mark: number }[] = [];
   const notes: string[] = [];
-  const sender = createSender({
+  const sender = createBatchSender({
     clock,
     name: 'otlp',
     url: 'http://metrics.example/v1/metrics?token=secret',
@@ -40,7 +40,7 @@ function lab(answers: readonly (Answer | Error | 'hang')[]) {
 
 describe('a sender', () => {
   it('sends in order, and reports nothing on success', async () => {
-    const { clock, sender, marks, notes } = lab([good]);
+    const { clock, sender, marks, notes } = createHarness([good]);
     sender.push([body(1), body(2)]);
     sender.push([body(3)]);
     await clock.advance(0);
@@ -51,8 +51,8 @@ describe('a sender', () => {
   });
 
   it.each([429, 500, 503])('retries after %i with backoff, and reports it once', async (status) => {
-    const bad: Answer = { status, retryAfter: null, text: '' };
-    const { clock, sender, attempts, notes } = lab([bad, bad, bad, good]);
+    const bad: BatchResponse = { status, retryAfter: null, text: '' };
+    const { clock, sender, attempts, notes } = createHarness([bad, bad, bad, good]);
     sender.push([body(1)]);
     await clock.advance(10_000);
     expect(attempts.map(({ atMs }) => atMs)).toEqual([0, 500, 1500, 3500]);
@@ -63,7 +63,7 @@ describe('a sender', () => {
   });
 
   it('honors Retry-After', async () => {
-    const { clock, sender, attempts } = lab([{ status: 429, retryAfter: '7', text: '' }, good]);
+    const { clock, sender, attempts } = createHarness([{ status: 429, retryAfter: '7', text: '' }, good]);
     sender.push([body(1)]);
     await clock.advance(20_000);
     expect(attempts.map(({ atMs }) => atMs)).toEqual([0, 7000]);
@@ -72,7 +72,7 @@ describe('a sender', () => {
   });
 
   it('does not retry a rejected batch, and explains how to set credentials without showing any', async () => {
-    const { clock, sender, marks, notes } = lab([{ status: 401, retryAfter: null, text: 'who\nare you' }, good]);
+    const { clock, sender, marks, notes } = createHarness([{ status: 401, retryAfter: null, text: 'who\nare you' }, good]);
     sender.push([body(1), body(2)]);
     await clock.advance(60_000);
     expect(marks()).toEqual([1, 2]);
@@ -83,20 +83,20 @@ describe('a sender', () => {
   });
 
   it('limits the queued batches and bytes, and keeps the newest', async () => {
-    const { clock, sender, marks } = lab([new Error('refused'), ...Array<Answer>(200).fill(good)]);
+    const { clock, sender, marks } = createHarness([new Error('refused'), ...Array<BatchResponse>(200).fill(good)]);
     for (let mark = 1; mark <= 100; mark++) sender.push([body(mark)]);
     for (let count = 0; count < 10; count++) await clock.advance(100);
     // The first batch was in flight when the others were queued.
     expect(marks().slice(0, 3)).toEqual([1, 1, 38]);
     expect(marks().at(-1)).toBe(100);
-    const large = lab([new Error('refused'), good]);
+    const large = createHarness([new Error('refused'), good]);
     for (let mark = 1; mark <= 5; mark++) large.sender.push([body(mark, 10 * 1024 * 1024)]);
     await large.clock.advance(600);
     expect(large.marks()).toEqual([1, 1, 4, 5]);
   });
 
   it('aborts an attempt that gets no response', async () => {
-    const { clock, sender, attempts, notes } = lab(['hang', good]);
+    const { clock, sender, attempts, notes } = createHarness(['hang', good]);
     sender.push([body(1)]);
     await clock.advance(11_000);
     expect(attempts.map(({ atMs }) => atMs)).toEqual([0, 10_500]);
@@ -106,7 +106,7 @@ describe('a sender', () => {
   it.each([['hang' as const], [new Error('refused')], [{ status: 503, retryAfter: '60', text: '' }]])(
     'finishes in time regardless of the receiver (%s)',
     async (answer) => {
-      const { clock, sender, notes } = lab([answer]);
+      const { clock, sender, notes } = createHarness([answer]);
       sender.push([body(1), body(2)]);
       await clock.advance(100);
       let isOver = false;
@@ -123,7 +123,7 @@ describe('a sender', () => {
   );
 
   it('sends the last batch immediately when the receiver is back, instead of the queued ones', async () => {
-    const { clock, sender, marks, notes } = lab([{ status: 503, retryAfter: '60', text: '' }, good]);
+    const { clock, sender, marks, notes } = createHarness([{ status: 503, retryAfter: '60', text: '' }, good]);
     sender.push([body(1), body(2), body(3)]);
     await clock.advance(100);
     await sender.finish([body(9)], 4_000);
@@ -133,7 +133,7 @@ describe('a sender', () => {
 
   it('reports partial acceptance once, and the rejected total at the end', async () => {
     const inPart = { ...good, text: 'in part' };
-    const { clock, sender, notes } = lab([good, inPart, inPart, good, inPart]);
+    const { clock, sender, notes } = createHarness([good, inPart, inPart, good, inPart]);
     for (let mark = 1; mark <= 30; mark++) {
       sender.push([body(mark)]);
       await clock.advance(5_000);
@@ -152,13 +152,13 @@ describe('flags and environment', () => {
     const refused = outputUrl('otlp', 'https://me:hunter2@x.example');
     expect(JSON.stringify(refused)).toContain('credentials');
     expect(JSON.stringify(refused)).not.toContain('hunter2');
-    expect(headersOf('X', 'Authorization=Bearer%20a%3D%2C, x-scope=team=1,')).toEqual({
+    expect(parseOutputHeaders('X', 'Authorization=Bearer%20a%3D%2C, x-scope=team=1,')).toEqual({
       ok: true,
       value: { authorization: 'Bearer a=,', 'x-scope': 'team=1' },
     });
-    expect(headersOf('X', undefined)).toEqual({ ok: true, value: {} });
+    expect(parseOutputHeaders('X', undefined)).toEqual({ ok: true, value: {} });
     for (const wrong of ['hunter2', '=hunter2', 'a b=hunter2', 'a=%zzhunter2', 'a=hunter2%0d%0ab: c']) {
-      const result = headersOf('X', wrong);
+      const result = parseOutputHeaders('X', wrong);
       expect(result.ok, wrong).toBe(false);
       expect(JSON.stringify(result)).not.toContain('hunter2');
     }

@@ -19,7 +19,7 @@ interface Sent {
   readonly atMs: number;
 }
 
-function createLab(startMs: number) {
+function createHarness(startMs: number) {
   const sent: Sent[] = [];
   const woken: number[] = [];
   let nowMs = startMs;
@@ -94,88 +94,88 @@ describe('due times', () => {
   });
 
   it('are spread like the start times of the streams, without bursts', () => {
-    const lab = createLab(0);
-    for (let stream = 0; stream < 200; stream++) lab.open(audio, { stream, startMs: stream / 10 });
-    lab.run(10_000);
+    const harness = createHarness(0);
+    for (let stream = 0; stream < 200; stream++) harness.open(audio, { stream, startMs: stream / 10 });
+    harness.run(10_000);
     const byTurn = new Map<number, number>();
-    for (const { atMs } of lab.sent) byTurn.set(atMs, (byTurn.get(atMs) ?? 0) + 1);
-    expect(lab.sent.length).toBeGreaterThan(200 * 499);
+    for (const { atMs } of harness.sent) byTurn.set(atMs, (byTurn.get(atMs) ?? 0) + 1);
+    expect(harness.sent.length).toBeGreaterThan(200 * 499);
     expect(Math.max(...byTurn.values())).toBeLessThanOrEqual(13);
   });
 
   it('of one turn are dispatched group by group', () => {
-    const lab = createLab(0);
-    for (let stream = 0; stream < 12; stream++) lab.open(audio, { stream, group: stream % 3 });
-    lab.run(1);
-    const groups = lab.sent.map(({ stream }) => stream % 3);
+    const harness = createHarness(0);
+    for (let stream = 0; stream < 12; stream++) harness.open(audio, { stream, group: stream % 3 });
+    harness.run(1);
+    const groups = harness.sent.map(({ stream }) => stream % 3);
     expect(groups).toHaveLength(12);
     expect(groups.filter((group, at) => group !== groups[at - 1])).toHaveLength(3);
   });
 
   it('are Infinity when nothing is pending', () => {
-    const lab = createLab(0);
-    lab.open(null);
-    expect(lab.advance(5)).toBe(Number.POSITIVE_INFINITY);
-    lab.open(audio, { stream: 1, startMs: 10 });
-    expect(lab.advance(6)).toBe(10);
-    lab.pacer.close(1);
-    expect(lab.advance(50)).toBe(Number.POSITIVE_INFINITY);
-    expect(lab.sent).toEqual([]);
+    const harness = createHarness(0);
+    harness.open(null);
+    expect(harness.advance(5)).toBe(Number.POSITIVE_INFINITY);
+    harness.open(audio, { stream: 1, startMs: 10 });
+    expect(harness.advance(6)).toBe(10);
+    harness.pacer.close(1);
+    expect(harness.advance(50)).toBe(Number.POSITIVE_INFINITY);
+    expect(harness.sent).toEqual([]);
   });
 });
 
 describe('a stall', () => {
   it('is caught up if it is short, and each packet reports its lateness', () => {
-    const lab = createLab(0);
-    lab.open(audio);
-    lab.advance(0.25);
-    lab.advance(150);
-    expect(lab.sent.map(({ lateMs }) => lateMs)).toEqual([0.25, 130, 110, 90, 70, 50, 30, 10]);
-    expect(lab.skipped()).toBe(0);
+    const harness = createHarness(0);
+    harness.open(audio);
+    harness.advance(0.25);
+    harness.advance(150);
+    expect(harness.sent.map(({ lateMs }) => lateMs)).toEqual([0.25, 130, 110, 90, 70, 50, 30, 10]);
+    expect(harness.skipped()).toBe(0);
   });
 
   it('skips and counts packets more than 200 ms late: sequence numbers continue and media time advances', () => {
-    const lab = createLab(0);
-    lab.open(audio);
-    lab.advance(1);
-    lab.advance(10_010);
-    expect(lab.sent.map(({ lateMs }) => lateMs)).toEqual([1, 190, 170, 150, 130, 110, 90, 70, 50, 30, 10]);
-    expect(lab.sent.map(({ sequence }) => sequence)).toEqual([65_530, 65_531, 65_532, 65_533, 65_534, 65_535, 0, 1, 2, 3, 4]);
-    expect(lab.sent[1]?.timestamp).toBe(-500 + (10_010 - 190) * 8);
-    expect(lab.skipped()).toBe(500 - 10);
-    expect(lab.sent.every(({ lateMs }) => lateMs <= SKIP_MS)).toBe(true);
-    lab.run(100);
-    expect(lab.skipped()).toBe(490);
-    expect(lab.sent).toHaveLength(11 + 5);
+    const harness = createHarness(0);
+    harness.open(audio);
+    harness.advance(1);
+    harness.advance(10_010);
+    expect(harness.sent.map(({ lateMs }) => lateMs)).toEqual([1, 190, 170, 150, 130, 110, 90, 70, 50, 30, 10]);
+    expect(harness.sent.map(({ sequence }) => sequence)).toEqual([65_530, 65_531, 65_532, 65_533, 65_534, 65_535, 0, 1, 2, 3, 4]);
+    expect(harness.sent[1]?.timestamp).toBe(-500 + (10_010 - 190) * 8);
+    expect(harness.skipped()).toBe(500 - 10);
+    expect(harness.sent.every(({ lateMs }) => lateMs <= SKIP_MS)).toBe(true);
+    harness.run(100);
+    expect(harness.skipped()).toBe(490);
+    expect(harness.sent).toHaveLength(11 + 5);
   });
 });
 
 describe('a stream', () => {
   it('advances media time but not sequence numbers while muted or sending DTMF', () => {
-    const lab = createLab(0);
-    lab.open(audio);
-    lab.run(50);
-    lab.pacer.setSending(0, false, 50);
-    lab.run(200);
-    expect(lab.sent).toHaveLength(3);
-    lab.pacer.setSending(0, true, 250);
-    lab.run(15);
-    expect(lab.sent.at(-1)).toMatchObject({ sequence: 65_533, timestamp: -500 + 260 * 8 });
-    lab.pacer.setQuiet(0, 320);
-    expect(lab.pacer.takeSequence(0)).toBe(65_534);
-    lab.run(60);
-    expect(lab.sent.at(-1)).toMatchObject({ sequence: 65_535, timestamp: -500 + 320 * 8 });
+    const harness = createHarness(0);
+    harness.open(audio);
+    harness.run(50);
+    harness.pacer.setSending(0, false, 50);
+    harness.run(200);
+    expect(harness.sent).toHaveLength(3);
+    harness.pacer.setSending(0, true, 250);
+    harness.run(15);
+    expect(harness.sent.at(-1)).toMatchObject({ sequence: 65_533, timestamp: -500 + 260 * 8 });
+    harness.pacer.setQuiet(0, 320);
+    expect(harness.pacer.takeSequence(0)).toBe(65_534);
+    harness.run(60);
+    expect(harness.sent.at(-1)).toMatchObject({ sequence: 65_535, timestamp: -500 + 320 * 8 });
   });
 
   it('is woken once at the requested time', () => {
-    const lab = createLab(0);
-    lab.open(null);
-    lab.pacer.wakeAt(0, Number.POSITIVE_INFINITY);
-    lab.pacer.wakeAt(0, 30);
-    lab.run(29);
-    expect(lab.woken).toEqual([]);
-    lab.run(100);
-    expect(lab.woken).toEqual([0]);
+    const harness = createHarness(0);
+    harness.open(null);
+    harness.pacer.wakeAt(0, Number.POSITIVE_INFINITY);
+    harness.pacer.wakeAt(0, 30);
+    harness.run(29);
+    expect(harness.woken).toEqual([]);
+    harness.run(100);
+    expect(harness.woken).toEqual([0]);
   });
 
   it('may be closed by the preceding packet of another stream', () => {
@@ -207,7 +207,7 @@ describe('a stream', () => {
 });
 
 it('a rewind makes the next frame the keyframe, and sequence numbers and media time continue', () => {
-  const { pacer, sent, advance } = createLab(0);
+  const { pacer, sent, advance } = createHarness(0);
   const compiled = compileScript(profileScript('video-150k'), null);
   pacer.open(0, { compiled, group: 0, startMs: 0, firstSequence: 0, firstTimestamp: 0 });
   for (let atMs = 0; atMs < 4600; atMs += 10) {

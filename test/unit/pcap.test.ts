@@ -5,30 +5,30 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { readPcap } from '../../node/wire/pcap.ts';
-import { readRtpStream, type StreamChoice } from '../../node/wire/pcap-rtp.ts';
+import { type RtpStreamFilter, readRtpStream } from '../../node/wire/pcap-rtp.ts';
 import { datagramOf } from '../../node/wire/pcap-udp.ts';
-import { call, classic, concat, ethernet, type Frame, hex, ipv4, ipv6, nextGeneration, rtp, u16, u32, udp } from '../support/captures.ts';
+import { buildPcap, buildPcapng, call, concat, ethernet, type Frame, hex, ipv4, ipv6, rtp, u16, u32, udp } from '../support/captures.ts';
 
-function stream(bytes: Uint8Array, choice?: StreamChoice) {
+function stream(bytes: Uint8Array, choice?: RtpStreamFilter) {
   const result = readRtpStream(bytes, choice);
   if (!result.ok) throw new Error(`${result.failure.kind}: ${result.failure.detail}`);
   return result.stream;
 }
-const failureOf = (bytes: Uint8Array, choice?: StreamChoice): string => {
+const failureOf = (bytes: Uint8Array, choice?: RtpStreamFilter): string => {
   const result = readRtpStream(bytes, choice);
   return result.ok ? 'read' : result.failure.kind;
 };
 
 describe('containers', () => {
   it.each([
-    ['pcap, little-endian, us', classic(call([1, 2, 3]))],
-    ['pcap, big-endian, us', classic(call([1, 2, 3]), { isLittle: false })],
-    ['pcap, little-endian, ns', classic(call([1, 2, 3], undefined, 1_000_000), { magic: 0xa1b23c4d })],
-    ['pcap, big-endian, ns', classic(call([1, 2, 3], undefined, 1_000_000), { magic: 0xa1b23c4d, isLittle: false })],
-    ['pcap, gzipped', gzipSync(classic(call([1, 2, 3])))],
-    ['pcap with a snap length that cut no media', classic(call([1, 2, 3]), { cut: 9 })],
-    ['pcapng, little-endian, us', nextGeneration(call([1, 2, 3]))],
-    ['pcapng, big-endian, ns', nextGeneration(call([1, 2, 3], undefined, 1_000_000), { isLittle: false, resolution: 9 })],
+    ['pcap, little-endian, us', buildPcap(call([1, 2, 3]))],
+    ['pcap, big-endian, us', buildPcap(call([1, 2, 3]), { isLittle: false })],
+    ['pcap, little-endian, ns', buildPcap(call([1, 2, 3], undefined, 1_000_000), { magic: 0xa1b23c4d })],
+    ['pcap, big-endian, ns', buildPcap(call([1, 2, 3], undefined, 1_000_000), { magic: 0xa1b23c4d, isLittle: false })],
+    ['pcap, gzipped', gzipSync(buildPcap(call([1, 2, 3])))],
+    ['pcap with a snap length that cut no media', buildPcap(call([1, 2, 3]), { cut: 9 })],
+    ['pcapng, little-endian, us', buildPcapng(call([1, 2, 3]))],
+    ['pcapng, big-endian, ns', buildPcapng(call([1, 2, 3], undefined, 1_000_000), { isLittle: false, resolution: 9 })],
   ])('%s', (_, bytes) => {
     const { packets } = stream(bytes);
     expect(packets.map(({ atMs, ticks, payload }) => [Math.round(atMs * 1000) / 1000, ticks, ...payload])).toEqual([
@@ -38,32 +38,29 @@ describe('containers', () => {
     ]);
   });
 
-  it.each([classic(call([1, 2, 3])), nextGeneration(call([1, 2, 3]))])(
-    'returns the packets before the end of a truncated file',
-    (bytes) => {
-      expect(stream(bytes.subarray(0, bytes.length - 5)).packets).toHaveLength(2);
-    },
-  );
+  it.each([buildPcap(call([1, 2, 3])), buildPcapng(call([1, 2, 3]))])('returns the packets before the end of a truncated file', (bytes) => {
+    expect(stream(bytes.subarray(0, bytes.length - 5)).packets).toHaveLength(2);
+  });
 
   it.each([
     ['not-pcap', new Uint8Array(0)],
     ['not-pcap', new Uint8Array(100)],
-    ['version', concat(classic([]).subarray(0, 4), Uint8Array.of(9, 0), classic([]).subarray(6))],
+    ['version', concat(buildPcap([]).subarray(0, 4), Uint8Array.of(9, 0), buildPcap([]).subarray(6))],
     [
       'snapped',
-      classic(
+      buildPcap(
         call([1, 2], (packet) => ethernet(ipv4(udp(packet))).subarray(0, -1)),
         { cut: 1 },
       ),
     ],
-    ['garbage', concat(classic([]), new Uint8Array(8), hex('ffffff7f ffffff7f'))],
-    ['garbage', concat(nextGeneration([]), hex('06000000 01000000 00000000'))],
-    ['garbage', concat(nextGeneration([]).subarray(0, 28), hex('06000000 0c000000 0c000000'))],
-    ['no-udp', classic([])],
-    ['no-udp', classic(call([1, 2], (packet) => ethernet(ipv4(udp(packet), { protocol: 6 }))))],
-    ['link-type', classic(call([1, 2]), { linkType: 105 })],
-    ['no-rtp', classic(call([1]))],
-    ['no-rtp', classic(call([1, 2], () => ethernet(ipv4(udp(new Uint8Array(50))))))],
+    ['garbage', concat(buildPcap([]), new Uint8Array(8), hex('ffffff7f ffffff7f'))],
+    ['garbage', concat(buildPcapng([]), hex('06000000 01000000 00000000'))],
+    ['garbage', concat(buildPcapng([]).subarray(0, 28), hex('06000000 0c000000 0c000000'))],
+    ['no-udp', buildPcap([])],
+    ['no-udp', buildPcap(call([1, 2], (packet) => ethernet(ipv4(udp(packet), { protocol: 6 }))))],
+    ['link-type', buildPcap(call([1, 2]), { linkType: 105 })],
+    ['no-rtp', buildPcap(call([1]))],
+    ['no-rtp', buildPcap(call([1, 2], () => ethernet(ipv4(udp(new Uint8Array(50))))))],
   ])('fails with %s', (kind, bytes) => {
     expect(failureOf(bytes)).toBe(kind);
   });
@@ -106,7 +103,7 @@ describe('the stream', () => {
   it('is ordered by sequence number across the wraparound, without duplicates', () => {
     const order = [65_534, 0, 65_535, 65_535, 2, 1];
     const packets = order.map((sequence) => rtp({ sequence, timestamp: 160 * (sequence < 1000 ? sequence + 65_536 : sequence) }));
-    const { packets: read } = stream(classic(frames(packets)));
+    const { packets: read } = stream(buildPcap(frames(packets)));
     expect(read.map(({ ticks }) => ticks / 160)).toEqual([0, 1, 2, 3, 4]);
     expect(read.map(({ atMs }) => atMs)).toEqual(read.map(({ atMs }) => atMs).toSorted((a, b) => a - b));
   });
@@ -117,7 +114,7 @@ describe('the stream', () => {
       [6000, 6002],
     );
     const many = frames([1, 2, 3].map((sequence) => rtp({ sequence })));
-    const bytes = classic([...few, ...many, ...frames([rtp({ sequence: 9, type: 101 }), rtp({ sequence: 10, type: 101 })])]);
+    const bytes = buildPcap([...few, ...many, ...frames([rtp({ sequence: 9, type: 101 }), rtp({ sequence: 10, type: 101 })])]);
     expect(stream(bytes)).toMatchObject({ ssrc: 7, payloadType: 0 });
     expect(stream(bytes, { ssrc: 8 })).toMatchObject({ ssrc: 8, payloadType: 96 });
     expect(stream(bytes, { port: 6002 })).toMatchObject({ ssrc: 8 });
@@ -129,7 +126,7 @@ describe('the stream', () => {
     const dressed = (sequence: number) =>
       concat(hex('b1e0'), u16(sequence), u32(0), u32(7), u32(99), hex('bede0001 11223344'), hex('aabb 00 02'));
     const report = concat(hex('80c80006'), new Uint8Array(24));
-    const { packets, payloadType } = stream(classic(frames([report, dressed(1), report, dressed(2), report])));
+    const { packets, payloadType } = stream(buildPcap(frames([report, dressed(1), report, dressed(2), report])));
     expect([payloadType, packets.map(({ payload, marker }) => [Buffer.from(payload).toString('hex'), marker])]).toEqual([
       96,
       [
@@ -145,10 +142,10 @@ describe('the stream', () => {
       concat(hex('a0000001'), u32(0), u32(7), hex('ff')),
       hex('80000001 00'),
     ];
-    expect(failureOf(classic(frames([...bad, ...bad])))).toBe('no-rtp');
+    expect(failureOf(buildPcap(frames([...bad, ...bad])))).toBe('no-rtp');
   });
 
   it('is also available as the raw frames of the container', () => {
-    expect(readPcap(classic(call([1, 2])))).toMatchObject({ ok: true, frames: [{ linkType: 1, atMs: 1_000_000 }, { atMs: 1_000_020 }] });
+    expect(readPcap(buildPcap(call([1, 2])))).toMatchObject({ ok: true, frames: [{ linkType: 1, atMs: 1_000_000 }, { atMs: 1_000_020 }] });
   });
 });

@@ -2,8 +2,9 @@
 // decode.
 
 import { describe, expect, it } from 'vitest';
-import { chosen, constantPer, decodePer, encodePer } from '../../node/wire/per/codec.ts';
+import { choiceName, constantPer, decodePer, encodePer } from '../../node/wire/per/codec.ts';
 import {
+  type AsnType,
   BOOLEAN,
   bits,
   bmpString,
@@ -22,7 +23,6 @@ import {
   optional,
   recursive,
   sequence,
-  type Type,
   UNSUPPORTED,
 } from '../../node/wire/per/schema.ts';
 import { hex } from '../support/captures.ts';
@@ -31,7 +31,7 @@ const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const digits = ia5String(1, 128, '0123456789#*,');
 const Abc = choice(each(NULL, 'a', 'b', 'c'), { d: NULL, e: BOOLEAN });
 
-function decoded<Value>(type: Type<Value>, bytes: Uint8Array): Value {
+function decoded<Value>(type: AsnType<Value>, bytes: Uint8Array): Value {
   const result = decodePer(type, bytes);
   if (!result.ok) throw new Error(result.failure.detail);
   expect(result.byteLength).toBe(bytes.length);
@@ -39,7 +39,7 @@ function decoded<Value>(type: Type<Value>, bytes: Uint8Array): Value {
 }
 
 describe('after one set bit, which reveals the padding', () => {
-  it.each<[string, Type, unknown, string]>([
+  it.each<[string, AsnType, unknown, string]>([
     ['a range of one', integer(5, 5), 5, '80'],
     ['a range of 8', integer(3, 10), 8, 'd0'],
     ['a range of 255', integer(1, 255), 255, 'ff00'],
@@ -101,7 +101,7 @@ describe('versions', () => {
   const New = sequence({ id: BOOLEAN }, { kind: Abc, name: digits, last: BOOLEAN });
   const bytes = encodePer(New, { id: true, kind: { b: null }, name: '12' });
 
-  it.each<[string, Type]>([
+  it.each<[string, AsnType]>([
     ['has no additions', sequence({ id: BOOLEAN }, {})],
     ['has fewer additions', sequence({ id: BOOLEAN }, { kind: Abc })],
     ['has more additions', sequence({ id: BOOLEAN }, each(OPAQUE, 'a', 'b', 'c', 'd'))],
@@ -118,7 +118,7 @@ describe('versions', () => {
     expect(decoded(New, encodePer(New, { ...old, last: true }))).toEqual({ id: true, kind: { a: null }, last: true });
   });
 
-  it('an unknown alternative has a name', () => expect(chosen(decoded(Abc, hex('85 0100')))).toBe('unknownExtension'));
+  it('an unknown alternative has a name', () => expect(choiceName(decoded(Abc, hex('85 0100')))).toBe('unknownExtension'));
 });
 
 it('encodes a constant once per starting bit offset', () => {
@@ -132,9 +132,9 @@ it('encodes a constant once per starting bit offset', () => {
   }
 });
 
-const Chain: Type = sequence({ next: optional(recursive(() => Chain)) });
+const Chain: AsnType = sequence({ next: optional(recursive(() => Chain)) });
 
-it.each<[string, Type, string, string]>([
+it.each<[string, AsnType, string, string]>([
   ['nothing', NULL, '', 'truncated'],
   ['a length without its bytes', octets(), 'c4 00', 'truncated'],
   ['a value that overruns its open type', open(integer(0, 65_535)), '01 0000', 'truncated'],

@@ -2,7 +2,7 @@
 // a `%`.
 
 import { describe, expect, it } from 'vitest';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 import { evaluateThresholds } from '../../node/report/threshold-eval.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry.ts';
@@ -61,7 +61,7 @@ describe('a limit on a percent metric', () => {
     const statistics = createStatistics();
     statistics.trend(metric, { group: 'any' }).record(value);
     const aggregate = createAggregate({ isWinner: () => true });
-    absorb(aggregate, 'a', { ...makeWindow({ number: 1 }), series: statistics.snapshot().series });
+    addWindowToAggregate(aggregate, 'a', { ...makeWindow({ number: 1 }), series: statistics.snapshot().series });
     expect(evaluateThresholds(aggregate, scenario.thresholds, { elapsedMs: 1000, metrics })).toMatchObject([{ state }]);
   });
 

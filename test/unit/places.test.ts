@@ -2,8 +2,8 @@
 // memory is limited, and a run in a single location has no breakdown.
 
 import { describe, expect, it } from 'vitest';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
-import { type PlaceRules, placeMetrics } from '../../node/report/places.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
+import { type LocationRules, locationMetrics } from '../../node/report/places.ts';
 import type { Tags } from '../../node/report/stats-types.ts';
 import { summarize } from '../../node/report/summary.ts';
 import { renderSummary } from '../../tools/scoreboard/summary.ts';
@@ -15,11 +15,16 @@ const types = [{ type: 'http', metrics: [{ name: METRIC, kind: 'trend', unit: 'm
 const load = (claim: string, started: number) => [{ owned: started, active: started, started, claims: [claim] }];
 
 /** Summarizes one window per node, with `started` endpoints and one sample of `ms` milliseconds. */
-function fold(nodes: Readonly<Record<string, { labels: Tags; started: number; ms: number; claim?: string; tainted?: string[] }>>) {
-  const places: PlaceRules = { labelsOf: (node) => nodes[node]?.labels ?? {}, isKept: (metric) => placeMetrics(types).includes(metric) };
+function summarizeNodes(
+  nodes: Readonly<Record<string, { labels: Tags; started: number; ms: number; claim?: string; tainted?: string[] }>>,
+) {
+  const places: LocationRules = {
+    labelsOf: (node) => nodes[node]?.labels ?? {},
+    isKept: (metric) => locationMetrics(types).includes(metric),
+  };
   const aggregate = createAggregate({ isWinner: (claimId) => claimId !== 'lost', places });
   for (const [node, { started, ms, claim = '0.0', tainted = [] }] of Object.entries(nodes))
-    absorb(aggregate, node, makeWindow({ number: 1, durations: { viewers: [ms] }, load: load(claim, started), tainted }));
+    addWindowToAggregate(aggregate, node, makeWindow({ number: 1, durations: { viewers: [ms] }, load: load(claim, started), tainted }));
   const facts = sampleFacts({
     types,
     nodes: Object.entries(nodes).map(([node, { labels }]) => ({
@@ -40,7 +45,7 @@ const aws = { vendor: 'aws', region: 'us-east-1' };
 const gce = { vendor: 'gce', region: 'europe-west1' };
 
 describe('places', () => {
-  const summary = fold({
+  const summary = summarizeNodes({
     a: { labels: aws, started: 3, ms: 10 },
     b: { labels: aws, started: 2, ms: 30, tainted: ['worker stalled'] },
     c: { labels: gce, started: 4, ms: 500 },
@@ -79,15 +84,15 @@ describe('places', () => {
   });
 
   it('are omitted for a run in one location, or for nodes without labels', () => {
-    expect(fold({ a: { labels: aws, started: 1, ms: 1 }, b: { labels: aws, started: 1, ms: 1 } }).places).toEqual([]);
-    expect(fold({ a: { labels: {}, started: 1, ms: 1 } }).places).toEqual([]);
+    expect(summarizeNodes({ a: { labels: aws, started: 1, ms: 1 }, b: { labels: aws, started: 1, ms: 1 } }).places).toEqual([]);
+    expect(summarizeNodes({ a: { labels: {}, started: 1, ms: 1 } }).places).toEqual([]);
   });
 
   it('are limited in number, and the excess is counted together', () => {
     const many = Object.fromEntries(
       Array.from({ length: 400 }, (_, index) => [`n${index}`, { labels: { vendor: `v${index}`, region: `r${index}` }, started: 1, ms: 1 }]),
     );
-    const { places } = fold(many);
+    const { places } = summarizeNodes(many);
     for (const label of ['vendor', 'region']) {
       const parts = places.filter((place) => place.label === label);
       expect(parts).toHaveLength(64);

@@ -12,7 +12,7 @@ function outcome(read: (bytes: Uint8Array) => unknown, bytes: Uint8Array): unkno
   }
 }
 
-const WHOLES = [23, 24, 255, 256, 65_536, 2 ** 32, Number.MAX_SAFE_INTEGER, -1, -257, Number.MIN_SAFE_INTEGER];
+const INTEGERS = [23, 24, 255, 256, 65_536, 2 ** 32, Number.MAX_SAFE_INTEGER, -1, -257, Number.MIN_SAFE_INTEGER];
 // Aa and BB have the same hash.
 const LABELED = [
   ['metric', ['group', 'a'.repeat(30)], 1],
@@ -21,7 +21,7 @@ const LABELED = [
   ['ä', ['a'], 4],
   ['a', [1], 5],
 ];
-const VALUES = [...WHOLES, 1.5, 'ä', ['Aa', 'BB', ''], [[], [Uint8Array.of(1, 2)]], { a: null }, LABELED];
+const VALUES = [...INTEGERS, 1.5, 'ä', ['Aa', 'BB', ''], [[], [Uint8Array.of(1, 2)]], { a: null }, LABELED];
 
 it.each(VALUES.map((value) => [value]))('agrees with the library on %j: intact, truncated, extended and corrupted', (value) => {
   const bytes = Uint8Array.from(encode(value));

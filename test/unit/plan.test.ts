@@ -4,7 +4,7 @@
 import { describe, expect, it } from 'vitest';
 import { hostOf, hostPortOf } from '../../node/base/host-port.ts';
 import { dataRowOf, expandShard, makePlan, meetingOf, SHARDS_MAX } from '../../node/plan/plan.ts';
-import { curve, plannedActive } from '../../node/plan/planned.ts';
+import { plannedActive, plannedCurve } from '../../node/plan/planned.ts';
 import type { ValidGroup, ValidLoad, ValidScenario } from '../../node/plan/scenario-types.ts';
 import { scenarioOf } from '../support/scenarios.ts';
 
@@ -146,7 +146,7 @@ describe('planned', () => {
   it('returns a curve for every group and for their sum', () => {
     const one = scenarioOf({ load: flat(5) });
     const scenario = { ...one, groups: [one.groups[0]!, { ...one.groups[0]!, name: 'more', index: 1, load: flat(2, 5000) }] };
-    expect(curve(scenario, 10_000, 3)).toEqual({
+    expect(plannedCurve(scenario, 10_000, 3)).toEqual({
       stepMs: 5000,
       groups: [
         { name: 'viewers', active: [5, 5, 0] },

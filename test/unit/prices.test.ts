@@ -2,8 +2,8 @@
 // calculation, and a missing price must be reported and rejected instead of guessed.
 
 import { describe, expect, it } from 'vitest';
-import { knownPrices, type PublicPrices, parsePriceTable, withPublicPrices } from '../../bootstrap/prices/table.ts';
-import { type CostQuestion, estimateCost, lifeWithinS, machineRate, refusedByCost } from '../../bootstrap/prices.ts';
+import { bundledPriceTables, type PublicPrices, parsePriceTable, withPublicPrices } from '../../bootstrap/prices/table.ts';
+import { type CostInput, checkCostLimit, estimateCost, instanceRate, lifetimeWithinBudgetS } from '../../bootstrap/prices.ts';
 
 const table = {
   provider: 'nimbus',
@@ -21,19 +21,19 @@ const parsed = parsePriceTable(table);
 if (!parsed.ok) throw new Error('invalid test price table');
 const tables = new Map([['nimbus', parsed.value]]);
 
-const question = (order: Partial<CostQuestion['order']> = {}, changes: Partial<CostQuestion> = {}): CostQuestion => ({
+const question = (order: Partial<CostInput['request']> = {}, changes: Partial<CostInput> = {}): CostInput => ({
   cloud: 'nimbus',
   runS: 1800,
   endpoints: 0,
-  order: { region: 'here', machineTypes: ['small'], count: 10, markets: ['on-demand'], address: 'none', ...order },
+  request: { region: 'here', machineTypes: ['small'], count: 10, markets: ['on-demand'], address: 'none', ...order },
   ...changes,
 });
-const line = (asked: CostQuestion) => estimateCost(tables, [asked]).lines[0];
+const line = (asked: CostInput) => estimateCost(tables, [asked]).lines[0];
 
 describe('the bundled tables', () => {
   it('parse, are named after their provider, and state their date and source', () => {
-    expect([...knownPrices().keys()].sort()).toEqual(['aws', 'gce', 'local', 'ssh']);
-    for (const { asOf, source, note, regions } of knownPrices().values()) {
+    expect([...bundledPriceTables().keys()].sort()).toEqual(['aws', 'gce', 'local', 'ssh']);
+    for (const { asOf, source, note, regions } of bundledPriceTables().values()) {
       for (const day of [asOf, ...regions.map((region) => region.asOf ?? asOf)])
         expect(Date.parse(day)).toBeLessThan(Date.parse('2027-01-01'));
       expect(source).toMatch(/https:|^none: /);
@@ -42,24 +42,24 @@ describe('the bundled tables', () => {
   });
 
   it('price the instances of the README example', () => {
-    const order = {
+    const request = {
       region: 'eu-central-1',
       machineTypes: ['c7i.xlarge'],
       count: 8,
       markets: ['on-demand'] as const,
       address: 'ephemeral' as const,
     };
-    const { expectedUsd } = estimateCost(knownPrices(), [{ cloud: 'aws', order, runS: 3600, endpoints: 0 }]);
+    const { expectedUsd } = estimateCost(bundledPriceTables(), [{ cloud: 'aws', request, runS: 3600, endpoints: 0 }]);
     expect(expectedUsd).toBeCloseTo(8 * (0.2037 + 0.005 + (8 * 0.0952) / 730), 5);
   });
 
   it('price traffic and addresses in every region that has instances', () => {
-    for (const { machines, regions } of knownPrices().values())
+    for (const { machines, regions } of bundledPriceTables().values())
       for (const { region } of machines) expect(regions.map((each) => each.region)).toContain(region);
   });
 
   it('have the same hourly price per core within an instance family', () => {
-    for (const { provider, machines } of knownPrices().values()) {
+    for (const { provider, machines } of bundledPriceTables().values()) {
       const families = Map.groupBy(
         machines,
         ({ region, machineType }) => `${provider} ${region} ${machineType.replace(/[.-]?[^.-]*$/, '')}`,
@@ -117,7 +117,7 @@ describe('an estimate', () => {
   });
 
   it('sums the launch requests, and charges nothing for local instances', () => {
-    const both = estimateCost(new Map([...tables, ...knownPrices()]), [question(), question(), question({}, { cloud: 'local' })]);
+    const both = estimateCost(new Map([...tables, ...bundledPriceTables()]), [question(), question(), question({}, { cloud: 'local' })]);
     expect(both).toMatchObject({ totalUsd: 3.6, missing: [] });
   });
 
@@ -129,7 +129,7 @@ describe('an estimate', () => {
     const estimate = estimateCost(tables, [question(), asked]);
     expect(estimate.missing).toContain(words);
     expect(estimate).toMatchObject({ totalUsd: 1.8, expectedUsd: null, worstUsd: null, lines: [{ count: 10 }] });
-    expect(refusedByCost(estimate, 1000)).toMatchObject([
+    expect(checkCostLimit(estimate, 1000)).toMatchObject([
       { code: 'QUILT_PRICE_MISSING', message: words },
       ...estimate.missing.slice(1).map(() => ({})),
     ]);
@@ -137,9 +137,9 @@ describe('an estimate', () => {
 
   it('is rejected above the limit and accepted up to it', () => {
     const estimate = estimateCost(tables, [question()]);
-    expect(refusedByCost(estimate, 1.8)).toEqual([]);
-    expect(refusedByCost(estimate, 1.79)).toMatchObject([{ code: 'QUILT_COST_OVER', hint: expect.stringContaining('--max-cost') }]);
-    for (const limit of [0, -1, Number.NaN]) expect(refusedByCost(estimate, limit)).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
+    expect(checkCostLimit(estimate, 1.8)).toEqual([]);
+    expect(checkCostLimit(estimate, 1.79)).toMatchObject([{ code: 'QUILT_COST_OVER', hint: expect.stringContaining('--max-cost') }]);
+    for (const limit of [0, -1, Number.NaN]) expect(checkCostLimit(estimate, limit)).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
   });
 
   it('includes a worst case in which every instance runs until its expiry, with the planned traffic', () => {
@@ -159,26 +159,26 @@ describe('an estimate', () => {
     expect(estimateCost(tables, [question()])).toMatchObject({ excluded: ['disks of nimbus here'], lines: [{ disksUsd: 0 }] });
     const withoutPrice = estimateCost(new Map([['nimbus', { ...withDisks, regions: [region] }]]), [question()]);
     expect(withoutPrice).toMatchObject({ expectedUsd: 1.8, unpriced: ['disks of nimbus here'] });
-    expect(refusedByCost(withoutPrice, 1000)).toMatchObject([
+    expect(checkCostLimit(withoutPrice, 1000)).toMatchObject([
       { code: 'QUILT_PRICE_MISSING', message: 'no price for disks of nimbus here' },
     ]);
   });
 
   it('includes the maximum CPU credit charge of burstable types, so that a limit holds', () => {
-    const order = {
+    const request = {
       region: 'eu-central-1',
       machineTypes: ['t3.medium'],
       count: 1,
       markets: ['on-demand'] as const,
       address: 'none' as const,
     };
-    const asked: CostQuestion = { cloud: 'aws', order, runS: 3600, endpoints: 0 };
-    const aws = knownPrices().get('aws');
-    const listed = aws?.machines.find(({ region, machineType }) => region === order.region && machineType === 't3.medium');
-    const { lines, notes } = estimateCost(knownPrices(), [asked]);
+    const asked: CostInput = { cloud: 'aws', request, runS: 3600, endpoints: 0 };
+    const aws = bundledPriceTables().get('aws');
+    const listed = aws?.machines.find(({ region, machineType }) => region === request.region && machineType === 't3.medium');
+    const { lines, notes } = estimateCost(bundledPriceTables(), [asked]);
     expect(lines[0]?.machinesUsd).toBeCloseTo((listed?.onDemandUsdPerHour ?? Number.NaN) + 2 * 0.05, 6);
     expect(notes.join()).toContain('includes the maximum CPU credit charge for t3.medium: 0.10 USD');
-    expect(machineRate(knownPrices(), asked)?.usdPerHour).toBeGreaterThan((listed?.onDemandUsdPerHour ?? Number.NaN) + 0.1);
+    expect(instanceRate(bundledPriceTables(), asked)?.usdPerHour).toBeGreaterThan((listed?.onDemandUsdPerHour ?? Number.NaN) + 0.1);
   });
 
   it('reports the age of its prices', () => {
@@ -194,24 +194,24 @@ describe('a limit', () => {
 
   it('must cover a run that starts as late as allowed', () => {
     const estimate = estimateCost(tables, [late]);
-    expect(refusedByCost(estimate, 3.6)).toEqual([]);
-    expect(refusedByCost(estimate, 3.5)).toMatchObject([{ code: 'QUILT_COST_OVER', hint: expect.stringContaining('--join-within') }]);
+    expect(checkCostLimit(estimate, 3.6)).toEqual([]);
+    expect(checkCostLimit(estimate, 3.5)).toMatchObject([{ code: 'QUILT_COST_OVER', hint: expect.stringContaining('--join-within') }]);
   });
 
   it('must cover spot instances at the on-demand price', () => {
     const spot = question({ markets: ['spot'] });
-    expect(refusedByCost(estimateCost(tables, [spot]), 1.7)).toMatchObject([
+    expect(checkCostLimit(estimateCost(tables, [spot]), 1.7)).toMatchObject([
       { message: expect.stringContaining('spot instances cost the on-demand price') },
     ]);
-    expect(lifeWithinS(tables, [spot], { usdMax: 1.8, lifeSMax: 7200 })).toBe(1800);
+    expect(lifetimeWithinBudgetS(tables, [spot], { usdMax: 1.8, lifeSMax: 7200 })).toBe(1800);
   });
 
   it('caps the instance lifetime, so that the worst case stays within it', () => {
-    const lifeS = lifeWithinS(tables, [late], { usdMax: 4, lifeSMax: 7200 });
+    const lifeS = lifetimeWithinBudgetS(tables, [late], { usdMax: 4, lifeSMax: 7200 });
     expect(lifeS).toBe(4000);
     expect(estimateCost(tables, [{ ...late, lifeS }]).worstUsd).toBeLessThanOrEqual(4);
-    expect(lifeWithinS(tables, [late], { usdMax: 100, lifeSMax: 7200 })).toBe(7200);
-    expect(lifeWithinS(tables, [question({}, { endpoints: 1000 })], { usdMax: 5, lifeSMax: 7200 })).toBe(0);
+    expect(lifetimeWithinBudgetS(tables, [late], { usdMax: 100, lifeSMax: 7200 })).toBe(7200);
+    expect(lifetimeWithinBudgetS(tables, [question({}, { endpoints: 1000 })], { usdMax: 5, lifeSMax: 7200 })).toBe(0);
   });
 });
 

@@ -5,12 +5,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { LaunchOrder } from '../../bootstrap/cloud.ts';
-import { joinJournals, type LaunchJournals } from '../../bootstrap/launch-journals.ts';
-import { CLOCK_SLACK_MS } from '../../bootstrap/left-runs.ts';
+import type { CloudLaunchRequest } from '../../bootstrap/cloud.ts';
+import { combineJournals, type LaunchJournals } from '../../bootstrap/launch-journals.ts';
+import { CLOCK_SKEW_ALLOWANCE_MS } from '../../bootstrap/left-runs.ts';
 import { fail, ok } from '../../node/base/errors.ts';
-import type { OpenTheClouds } from '../../node/commands/parts/left-runs.ts';
-import { type ReapEvent, sentenceOf } from '../../node/commands/parts/reap-events.ts';
+import type { CloudOpener } from '../../node/commands/parts/left-runs.ts';
+import { formatReapEvent, type ReapEvent } from '../../node/commands/parts/reap-events.ts';
 import { watchRuns } from '../../node/commands/parts/reap-watch.ts';
 import { type MemoryCloud, memoryCloud } from '../support/clouds/memory.ts';
 
@@ -26,13 +26,13 @@ let folder: string;
 let journals: LaunchJournals;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'quilt-watch-'));
-  journals = joinJournals([folder], ({ message }) => {
+  journals = combineJournals([folder], ({ message }) => {
     throw new Error(message);
   });
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-const order = (runId: string, expiresWallMs: number): LaunchOrder => ({
+const order = (runId: string, expiresWallMs: number): CloudLaunchRequest => ({
   runId,
   orderId: `${runId}-0`,
   expiresWallMs,
@@ -49,10 +49,10 @@ const order = (runId: string, expiresWallMs: number): LaunchOrder => ({
 });
 
 /** Runs `scans` scans, `EVERY_MS` apart, and calls `before` with the zero-based index of each. Returns the messages of each scan. */
-async function watched(clouds: Readonly<Record<string, MemoryCloud>>, looks: number, before = (_look: number): void => {}) {
-  const said: ReapEvent[][] = [[]];
+async function watched(clouds: Readonly<Record<string, MemoryCloud>>, scans: number, before = (_look: number): void => {}) {
+  const messages: ReapEvent[][] = [[]];
   const stop = new AbortController();
-  const open: OpenTheClouds = async (names) => {
+  const open: CloudOpener = async (names) => {
     const [name = ''] = names;
     const cloud = clouds[name];
     if (cloud === undefined) return fail({ code: 'QUILT_CLOUD_CREDENTIALS', message: `no credentials for ${name}` });
@@ -66,36 +66,36 @@ async function watched(clouds: Readonly<Record<string, MemoryCloud>>, looks: num
       everyMs: EVERY_MS,
       journals,
       open,
-      wallNowMs: () => START + (said.length - 1) * EVERY_MS,
-      say: (event) => void said.at(-1)?.push(event),
+      wallNowMs: () => START + (messages.length - 1) * EVERY_MS,
+      emit: (event) => void messages.at(-1)?.push(event),
       async sleep(ms) {
         expect(ms).toBe(EVERY_MS);
         // Let pending terminations finish before the next scan.
         await new Promise((resume) => setImmediate(resume));
-        if (said.length === looks) stop.abort(new Error('enough'));
+        if (messages.length === scans) stop.abort(new Error('enough'));
         stop.signal.throwIfAborted();
-        before(said.length);
-        said.push([]);
+        before(messages.length);
+        messages.push([]);
       },
     },
     stop.signal,
   );
-  return said.map((events) => events.map(sentenceOf));
+  return messages.map((events) => events.map(formatReapEvent));
 }
 
 const runsIn = ({ machines }: MemoryCloud): string[] => [...new Set([...machines.values()].map(({ runId }) => runId))];
 
 it('terminates expired runs on each scan, and no others', async () => {
   const clouds = { one: memoryCloud({ capacity: 9 }), two: memoryCloud({ capacity: 9 }) };
-  await clouds.one.launch(order('rold', START - CLOCK_SLACK_MS), never);
+  await clouds.one.launch(order('rold', START - CLOCK_SKEW_ALLOWANCE_MS), never);
   await clouds.one.launch(order('rsoon', START), never);
   await clouds.two.launch(order('rlong', START + 10 * EVERY_MS), never);
   const seen: string[][] = [];
-  const said = await watched(clouds, 3, () => seen.push([...runsIn(clouds.one), ...runsIn(clouds.two)]));
+  const messages = await watched(clouds, 3, () => seen.push([...runsIn(clouds.one), ...runsIn(clouds.two)]));
   expect(seen).toEqual([['rold', 'rsoon', 'rlong'], ['rsoon', 'rlong'], ['rlong']]);
-  expect(said[0]).toContain('run rold: nothing is left in one here');
-  expect(said[1]).toContain('run rsoon: nothing is left in one here');
-  expect(said.flat().filter((sentence) => sentence.startsWith('run rlong is skipped'))).toHaveLength(3);
+  expect(messages[0]).toContain('run rold: nothing is left in one here');
+  expect(messages[1]).toContain('run rsoon: nothing is left in one here');
+  expect(messages.flat().filter((sentence) => sentence.startsWith('run rlong is skipped'))).toHaveLength(3);
 });
 
 it('terminates recorded runs in regions that were not specified, then removes their records', async () => {
@@ -116,9 +116,9 @@ it('does not treat an empty list from another account as a terminated run, and t
     two: memoryCloud({ capacity: 9 }),
     three: memoryCloud({ capacity: 9, account: '222' }),
   };
-  const [said] = await watched(clouds, 1);
+  const [messages] = await watched(clouds, 1);
   const message = 'three here: the run was launched in account 111, but these credentials belong to 222';
-  expect(said).toContain(`${message} (use the credentials of 111; only they can find its instances)`);
+  expect(messages).toContain(`${message} (use the credentials of 111; only they can find its instances)`);
   expect(journals.read().records).toEqual([record]);
   await watched({ ...clouds, three: account111 }, 1);
   expect([runsIn(account111), journals.read().records]).toEqual([[], []]);
@@ -130,13 +130,13 @@ it('reports a provider error, terminates instances elsewhere, and retries on the
   await one.launch(order('r1', 0), never);
   await two.launch(order('r2', 0), never);
   const clouds: Record<string, MemoryCloud> = { two };
-  const said = await watched(clouds, 3, (look) => {
-    if (look === 1) clouds.one = { ...one, list: async () => Promise.reject(new Error('the cloud broke')) };
-    if (look === 2) clouds.one = one;
+  const messages = await watched(clouds, 3, (scan) => {
+    if (scan === 1) clouds.one = { ...one, list: async () => Promise.reject(new Error('the cloud broke')) };
+    if (scan === 2) clouds.one = one;
   });
-  expect(said[0]).toContain('no credentials for one');
-  expect(said[0]).toContain('run r2: nothing is left in two here');
-  expect(said[1]).toEqual(['one here: the cloud broke', 'scanned two here: no resources are tagged by quilt-swarm']);
-  expect(said[2]).toContain('run r1: nothing is left in one here');
+  expect(messages[0]).toContain('no credentials for one');
+  expect(messages[0]).toContain('run r2: nothing is left in two here');
+  expect(messages[1]).toEqual(['one here: the cloud broke', 'scanned two here: no resources are tagged by quilt-swarm']);
+  expect(messages[2]).toContain('run r1: nothing is left in one here');
   expect([runsIn(one), runsIn(two)]).toEqual([[], []]);
 });

@@ -35,7 +35,7 @@ beforeEach(() => {
 const receive = (sequence: number): number => table.receive(ROW, sequence & 0xffff, (index * 160) | 0, index++ * 20, true);
 const receiveAll = (sequences: readonly number[]): number[] => sequences.map(receive);
 const range = (from: number, count: number): number[] => Array.from({ length: count }, (_, at) => from + at);
-const figures = () => ({
+const counts = () => ({
   expected: table.expected(ROW),
   received: table.received(ROW),
   reordered: table.reordered(ROW),
@@ -59,12 +59,12 @@ describe('sequence validation (A.1)', () => {
     ['a duplicate of one that was reordered', [1, 2, 4, 3, 3], 'pV.RD', { expected: 4, received: 4, reordered: 1, duplicates: 1 }],
   ])('%s', (_name, sequences, outcomes, expected) => {
     expect(receiveAll(sequences)).toEqual([...outcomes].map((letter) => names[letter]));
-    expect(figures()).toMatchObject({ reordered: 0, duplicates: 0, ...expected });
+    expect(counts()).toMatchObject({ reordered: 0, duplicates: 0, ...expected });
   });
 
   it('stays on probation until two packets are consecutive', () => {
     expect(receiveAll([5, 9, 3, 4])).toEqual([ON_PROBATION, PROBATION_FAILED, PROBATION_FAILED, VALIDATED]);
-    expect(figures()).toMatchObject({ expected: 2, received: 2 });
+    expect(counts()).toMatchObject({ expected: 2, received: 2 });
     expect(table.highestSequence(ROW)).toBe(4);
   });
 
@@ -72,13 +72,13 @@ describe('sequence validation (A.1)', () => {
     receiveAll([0, 1]);
     expect(receive(DROPOUT_MAX)).toBe(A);
     expect(receive(2 * DROPOUT_MAX)).toBe(OUT_OF_RANGE);
-    expect(figures()).toMatchObject({ expected: DROPOUT_MAX + 1, received: 3 });
+    expect(counts()).toMatchObject({ expected: DROPOUT_MAX + 1, received: 3 });
   });
 
   it('treats a large jump as a restart when the next packet follows it, and keeps the earlier loss', () => {
     receiveAll([0, 1, 3]);
     expect(receiveAll([30_000, 4, 30_002, 30_003, 30_004])).toEqual([OUT_OF_RANGE, A, OUT_OF_RANGE, RESTARTED, A]);
-    expect(figures()).toMatchObject({ expected: 5 + 2, received: 4 + 2 });
+    expect(counts()).toMatchObject({ expected: 5 + 2, received: 4 + 2 });
     expect(table.highestSequence(ROW)).toBe(30_004);
   });
 
@@ -101,7 +101,7 @@ describe('expected and lost (A.3)', () => {
   it('counts over many wraps', () => {
     const count = 300_000;
     for (let sequence = 60_000; sequence < 60_000 + count; sequence++) if (sequence % 100 !== 99) receive(sequence);
-    expect(figures()).toEqual({ expected: count - 1, received: count * 0.99, reordered: 0, duplicates: 0 });
+    expect(counts()).toEqual({ expected: count - 1, received: count * 0.99, reordered: 0, duplicates: 0 });
     expect(table.highestSequence(ROW)).toBe(60_000 + count - 2);
   });
 
@@ -110,7 +110,7 @@ describe('expected and lost (A.3)', () => {
     table.restart(ROW);
     expect(table.isValid(ROW)).toBe(false);
     receiveAll([9_000, 9_001, 9_003]);
-    expect(figures()).toMatchObject({ expected: 8, received: 6 });
+    expect(counts()).toMatchObject({ expected: 8, received: 6 });
   });
 
   it('resets a row for a new stream without affecting other rows', () => {
@@ -119,7 +119,7 @@ describe('expected and lost (A.3)', () => {
     table.receive(ROW + 1, 2, 160, 20, true);
     receiveAll(range(1, 50));
     table.open(ROW, 90_000);
-    expect(figures()).toEqual({ expected: 0, received: 0, reordered: 0, duplicates: 0 });
+    expect(counts()).toEqual({ expected: 0, received: 0, reordered: 0, duplicates: 0 });
     expect(table.received(ROW + 1)).toBe(2);
   });
 });

@@ -1,13 +1,13 @@
 // Tests the warnings about redirects: requests that end at a login page, and a single URL that redirects to another page.
 
 import { expect, it } from 'vitest';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
-import { isLoginPage, redirectRemarks } from '../../node/report/redirect-remarks.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
+import { isLoginPage, redirectNotes } from '../../node/report/redirect-remarks.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 import { makeWindow } from '../support/windows.ts';
 
 /** Records each request 100 times, `count` of them redirected to `to`, and returns the warnings. */
-function remarksFor(requests: Readonly<Record<string, readonly [to: string, count: number] | null>>): string[] {
+function warningsFor(requests: Readonly<Record<string, readonly [to: string, count: number] | null>>): string[] {
   const statistics = createStatistics();
   const recorder = statistics.tagged({ group: 'people' });
   for (const [name, led] of Object.entries(requests)) {
@@ -17,11 +17,14 @@ function remarksFor(requests: Readonly<Record<string, readonly [to: string, coun
     recorder.counter('http_reqs_redirected', { name, to: led[0] }).add(led[1]);
   }
   const aggregate = createAggregate({ isWinner: () => true });
-  absorb(aggregate, 'node-1', { ...makeWindow({ number: 1, load: [{ owned: 1, active: 1 }] }), series: statistics.snapshot().series });
-  return redirectRemarks(aggregate, 'people');
+  addWindowToAggregate(aggregate, 'node-1', {
+    ...makeWindow({ number: 1, load: [{ owned: 1, active: 1 }] }),
+    series: statistics.snapshot().series,
+  });
+  return redirectNotes(aggregate, 'people');
 }
 
-it.each<[string, Parameters<typeof remarksFor>[0], string[]]>([
+it.each<[string, Parameters<typeof warningsFor>[0], string[]]>([
   ['nothing was redirected', { 'GET /': null }, []],
   [
     'a single URL redirects to another',
@@ -44,7 +47,7 @@ it.each<[string, Parameters<typeof remarksFor>[0], string[]]>([
   ['a journey performs its own login', { 'GET /': ['http://h/login', 100], 'POST /login': ['http://h/home', 100] }, []],
   ['a redirect is rare', { 'GET /': ['http://h/home', 1] }, []],
 ])('%s', (_, requests, wanted) => {
-  expect(remarksFor(requests)).toEqual(wanted);
+  expect(warningsFor(requests)).toEqual(wanted);
 });
 
 it('recognizes a login page by its URL', () => {

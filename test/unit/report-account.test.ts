@@ -5,7 +5,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { rebuildReport } from '../../node/commands/parts/rebuild-report.ts';
-import { analyze } from '../../node/report/analysis/analyze.ts';
+import { analyzeRun } from '../../node/report/analysis/analyze.ts';
 import { watchRequests } from '../../node/report/analysis/changes-requests.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 import type { SummaryFacts } from '../../node/report/summary-facts.ts';
@@ -59,7 +59,7 @@ async function read(folder: string, windowsMax = 100) {
   const { onWindow, finish } = watchRequests(facts.types, windowsMax);
   const run = await rebuildReport(folder, { onWindow });
   if (!run.ok) throw new Error(run.problems[0]?.message);
-  const analysis = analyze({ ...run.value, requests: finish(run.value.t0SwarmMs) }, run.value.details);
+  const analysis = analyzeRun({ ...run.value, requests: finish(run.value.t0SwarmMs) }, run.value.details);
   const words = [...analysis.summary.verdict.reasons.map(({ message }) => message), ...analysis.missing.map(({ text }) => text)];
   return { ...analysis, words: words.join('\n') };
 }

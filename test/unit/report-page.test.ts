@@ -4,10 +4,10 @@
 import { describe, expect, it } from 'vitest';
 import { scaleOf, timeAxis, unitAxis } from '../../node/report/page/axis.ts';
 import { chart } from '../../node/report/page/chart.ts';
-import { render } from '../../node/report/page/html.ts';
+import { renderHtml } from '../../node/report/page/html.ts';
 import { table } from '../../node/report/page/parts.ts';
 import { reportPage } from '../../node/report/page/report-page.ts';
-import { viewOf } from '../../node/report/page/run-view.ts';
+import { reportContextOf } from '../../node/report/page/run-view.ts';
 import type { MetricValues } from '../../node/report/summary-types.ts';
 import { downsampleLine, LINE_BUCKETS } from '../../node/report/view/downsample.ts';
 import { analysisOf } from '../support/page-analysis.ts';
@@ -71,12 +71,12 @@ describe('the HTML report', () => {
 
   it('has a gap where no window arrived', () => {
     const analysis = analysisOf();
-    const view = viewOf({ ...analysis, timeline: { ...analysis.timeline, atMs: [-2000, 0, 1000, 5000] } });
+    const view = reportContextOf({ ...analysis, timeline: { ...analysis.timeline, atMs: [-2000, 0, 1000, 5000] } });
     expect(view.line('', [9, 1, 2, 3]).y).toEqual([null, 1, 2, null, 3]);
   });
 
   it('states how many rows a table omitted', () => {
-    expect(render(table(['a'], new Array(1003).fill(['b'])))).toContain('not shown here: 3.');
+    expect(renderHtml(table(['a'], new Array(1003).fill(['b'])))).toContain('not shown here: 3.');
   });
 });
 
@@ -93,7 +93,7 @@ describe('a chart', () => {
 
   it('breaks a line at a gap, and shows a lone value as a dot', () => {
     const lines = [{ name: 'a', x: [0, 1, 2, 4], y: [0, 4, null, 2] }];
-    expect(render(chart({ title: '', x: unitAxis('count'), y: unitAxis('count'), lines }))).toContain(
+    expect(renderHtml(chart({ title: '', x: unitAxis('count'), y: unitAxis('count'), lines }))).toContain(
       '<path class="line" d="M0 2000 500 0"/><path class="alone" d="M2000 1000h.1"/>',
     );
   });

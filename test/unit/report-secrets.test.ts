@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { secretsAmong } from '../../node/base/secrets.ts';
-import { judgeRuns } from '../../node/commands/parts/gate.ts';
+import { secretValuesOf } from '../../node/base/secrets.ts';
+import { evaluateRuns } from '../../node/commands/parts/gate.ts';
 import { createAggregate } from '../../node/report/aggregate.ts';
 import { parseBudget } from '../../node/report/compare-budget.ts';
 import type { ComparedRun } from '../../node/report/compare-runs.ts';
@@ -28,7 +28,7 @@ it.each([
     ['GET /?key=... #2', 'GET /?key=... #1'],
   ],
 ])('redacts %j to %j, and is idempotent for a baseline', (names, shown) => {
-  const once = runWithoutSecrets(runOf(names), secretsAmong({ hookSecret: 'a+b/cdef', region: 'europe', pin: '2' }));
+  const once = runWithoutSecrets(runOf(names), secretValuesOf({ hookSecret: 'a+b/cdef', region: 'europe', pin: '2' }));
   expect(once).toEqual(runOf(shown));
   expect(runWithoutSecrets(once, [])).toEqual(once);
 });
@@ -37,7 +37,7 @@ it('evaluates a request against its budgets after its secret has changed', async
   const budget = parseBudget('http_req_duration{name:GET /cart/second}: p(95)<+10%');
   const allowance = { budgets: budget.ok ? [budget.value] : [], worseMax: 0.1 };
   const base = runWithoutSecrets(runOf(['GET /cart/former']), ['former']);
-  const judged = await judgeRuns(base, [runOf(['GET /cart/second'], 150)], allowance, ['second']);
+  const judged = await evaluateRuns(base, [runOf(['GET /cart/second'], 150)], allowance, ['second']);
   const over = judged.ok && judged.value[0]?.budget?.results.flatMap(({ state, what }) => (state === 'fail' ? what : []));
   expect(over).toEqual(['GET /cart/... p(95)', 'http_req_duration{name:GET /cart/...}']);
 });

@@ -4,12 +4,12 @@ import { describe, expect, it } from 'vitest';
 import { endpointType as exec } from '../../node/endpoints/exec/index.ts';
 import { httpMetrics } from '../../node/endpoints/http/metrics.ts';
 import { endpointType as sip } from '../../node/endpoints/sip/index.ts';
-import { type Aggregate, absorb, createAggregate } from '../../node/report/aggregate.ts';
-import { boardView } from '../../node/report/board-view.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
+import { dashboardView } from '../../node/report/board-view.ts';
 import { requestsOf } from '../../node/report/request-rows.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 import type { Recorder, TypeMetrics } from '../../node/report/stats-types.ts';
-import { sampleBoardFacts } from '../support/sample-run.ts';
+import { sampleDashboardFacts } from '../support/sample-run.ts';
 
 const types: readonly TypeMetrics[] = [{ type: 'http', metrics: httpMetrics }];
 const HEALTH = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
@@ -20,7 +20,7 @@ function second(aggregate: Aggregate, number: number, work: (recorder: Recorder)
   work(statistics.tagged({ group }));
   const { series } = statistics.snapshot();
   const errors = refused === 0 ? [] : [{ side: 'target', group, cause: 'connect-refused', count: refused, example: '' } as const];
-  absorb(aggregate, 'node', { number, startMs: number * 1000, durationMs: 1000, series, errors, health: HEALTH, load: [] });
+  addWindowToAggregate(aggregate, 'node', { number, startMs: number * 1000, durationMs: 1000, series, errors, health: HEALTH, load: [] });
 }
 
 /** Records `count` requests that take `ms` each. The last `failed` of them are refused and have no latency. */
@@ -42,18 +42,18 @@ it('counts requests once where two types share their metrics', () => {
 });
 
 describe('the live view by request', () => {
-  const facts = sampleBoardFacts({ types, elapsedMs: 30_000 });
+  const facts = sampleDashboardFacts({ types, elapsedMs: 30_000 });
 
   it('reports the rate, failures and p95 of the last ten complete seconds', () => {
     const aggregate = createAggregate({ isWinner: () => true });
-    expect(boardView(aggregate, facts).requests).toBeUndefined();
+    expect(dashboardView(aggregate, facts).requests).toBeUndefined();
     for (let number = 1; number <= 30; number++) {
       second(aggregate, number, (recorder) => {
         requests(recorder, 'log in', 2, number <= 18 ? 500 : 10);
         requests(recorder, 'search', 5, 20, 1);
       });
     }
-    expect(boardView(aggregate, facts).requests).toEqual([
+    expect(dashboardView(aggregate, facts).requests).toEqual([
       { name: 'search', type: 'http', ratePerS: 5, failedPerS: 1, p95Ms: 20 },
       { name: 'log in', type: 'http', ratePerS: 2, failedPerS: 0, p95Ms: 10 },
     ]);
@@ -61,23 +61,23 @@ describe('the live view by request', () => {
 
   it('has no latency for unanswered requests, and computes rates over the elapsed time', () => {
     const aggregate = createAggregate({ isWinner: () => true });
-    const early = sampleBoardFacts({ types, t0SwarmMs: 1000 });
-    boardView(aggregate, early);
+    const early = sampleDashboardFacts({ types, t0SwarmMs: 1000 });
+    dashboardView(aggregate, early);
     for (let number = 1; number <= 6; number++) second(aggregate, number, (recorder) => requests(recorder, 'search', 3, 0, 3));
-    expect(boardView(aggregate, early).requests).toEqual([{ name: 'search', type: 'http', ratePerS: 3, failedPerS: 3, p95Ms: null }]);
+    expect(dashboardView(aggregate, early).requests).toEqual([{ name: 'search', type: 'http', ratePerS: 3, failedPerS: 3, p95Ms: null }]);
   });
 
   it('has the full rate from the first value on, regardless of when in a second the load started', () => {
     const aggregate = createAggregate({ isWinner: () => true });
-    const started = sampleBoardFacts({
+    const started = sampleDashboardFacts({
       types,
       t0SwarmMs: 1600,
-      groups: [{ group: 'shop', type: 'http', planned: 3, plannedLately: 3, peak: 3 }],
+      groups: [{ group: 'shop', type: 'http', planned: 3, plannedRecentMin: 3, peak: 3 }],
     });
     const rates: unknown[] = [];
     for (let number = 1; number <= 12; number++) {
       second(aggregate, number, (recorder) => requests(recorder, 'search', number === 1 ? 12 : 30, 5));
-      const { requests: [row] = [], groups } = boardView(aggregate, started);
+      const { requests: [row] = [], groups } = dashboardView(aggregate, started);
       rates.push([row?.ratePerS ?? null, groups[0]?.ratePerS ?? null].map((rate) => (rate === null ? null : Math.round(rate))));
     }
     expect(rates).toEqual([...new Array(3).fill([null, null]), ...new Array(9).fill([30, 30])]);
@@ -86,7 +86,7 @@ describe('the live view by request', () => {
   it('reports errors only while they occur, including unanswered requests', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     const [group] = facts.groups.filter(({ type }) => type === 'http');
-    const told = () => boardView(aggregate, facts).groups.find((one) => one.group === group?.group);
+    const told = () => dashboardView(aggregate, facts).groups.find((one) => one.group === group?.group);
     const ask = (number: number, refused: number): void =>
       second(aggregate, number, (recorder) => requests(recorder, 'search', 20, 5, refused), group?.group, refused);
     for (let number = 1; number <= 20; number++) ask(number, 20);
@@ -98,27 +98,27 @@ describe('the live view by request', () => {
   it('reports overdue responses immediately, and does not count a connection as a response', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     const [group] = facts.groups.filter(({ type }) => type === 'http');
-    const troubles = () => boardView(aggregate, facts).troubles.map(({ text }) => text);
+    const troubles = () => dashboardView(aggregate, facts).troubles.map(({ text }) => text);
     const wait = (recorder: Recorder, count: number): void => {
       recorder.trend('http_req_connecting').record(1);
       recorder.gauge('http_reqs_overdue').set(count);
     };
     for (let number = 1; number <= 9; number++) second(aggregate, number, (recorder) => wait(recorder, 20), group?.group);
     expect(troubles()).toContain(`${group?.group}: 20 waiting longer for a response than any request before`);
-    expect(boardView(aggregate, facts).groups.find((one) => one.group === group?.group)).toMatchObject({ ratePerS: null, p95Ms: null });
+    expect(dashboardView(aggregate, facts).groups.find((one) => one.group === group?.group)).toMatchObject({ ratePerS: null, p95Ms: null });
     second(aggregate, 10, (recorder) => wait(recorder, 0), group?.group);
     expect(troubles().filter((text) => text.includes('wait'))).toEqual([]);
   });
 
   it('limits the rows when there are many names, and still counts every request', () => {
     const aggregate = createAggregate({ isWinner: () => true });
-    boardView(aggregate, facts);
+    dashboardView(aggregate, facts);
     for (let number = 1; number <= 30; number++) {
       second(aggregate, number, (recorder) => {
         for (let name = 0; name < 150; name++) requests(recorder, `page ${name}`, 1, 5);
       });
     }
-    const shown = boardView(aggregate, facts).requests!;
+    const shown = dashboardView(aggregate, facts).requests!;
     expect(shown).toHaveLength(20);
     expect(shown[0]).toEqual({ name: 'others', type: '', ratePerS: 50, failedPerS: 0, p95Ms: 5 });
   });

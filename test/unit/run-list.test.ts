@@ -12,7 +12,7 @@ import { makeWindow } from '../support/windows.ts';
 
 const ID = '2026-11-28T10-00-00-mine';
 /** No process can have this PID, because PIDs end at 2^22. */
-const NOBODY = 2 ** 22 + 1;
+const UNUSED_PID = 2 ** 22 + 1;
 
 let root: string;
 let list: RunList;
@@ -38,7 +38,7 @@ function measured(pid: number): void {
 }
 
 it('lists a run whose processes were all killed with the outcome of its report and a timeline relative to T0', async () => {
-  measured(NOBODY);
+  measured(UNUSED_PID);
   const [row] = list.runs();
   expect(row).toMatchObject({ verdict: 'fail', exitCode: 112, startedWallMs: Date.UTC(2026, 10, 28, 10) });
   const summary = await list.summary(ID);

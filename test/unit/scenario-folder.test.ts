@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { createCatapult } from '../../tools/console/server/catapult.ts';
-import { createScenarioFolder, versionOf } from '../../tools/console/server/scenario-folder.ts';
+import { createScenarioFolder, scenarioEtag } from '../../tools/console/server/scenario-folder.ts';
 
 let root: string;
 beforeEach(() => {
@@ -19,17 +19,17 @@ const changed = { ok: false, problems: [{ code: 'QUILT_CONSOLE_CHANGED', message
 
 it('overwrites only the expected version, or any version if none is given', () => {
   const { save } = createScenarioFolder(root);
-  expect(save('a.yaml', 'name: mine\n', versionOf('name: before\n'))).toMatchObject(changed);
+  expect(save('a.yaml', 'name: mine\n', scenarioEtag('name: before\n'))).toMatchObject(changed);
   expect(readFileSync(join(root, 'a.yaml'), 'utf8')).toBe('name: theirs\n');
-  expect(save('a.yaml', 'name: mine\n', versionOf('name: theirs\n'))).toMatchObject({ ok: true });
+  expect(save('a.yaml', 'name: mine\n', scenarioEtag('name: theirs\n'))).toMatchObject({ ok: true });
   expect(save('a.yaml', 'name: again\n')).toMatchObject({ ok: true });
   rmSync(join(root, 'a.yaml'));
-  expect(save('a.yaml', 'name: mine\n', versionOf('name: again\n'))).toMatchObject({ ok: false });
+  expect(save('a.yaml', 'name: mine\n', scenarioEtag('name: again\n'))).toMatchObject({ ok: false });
 });
 
 it('does not start a file that has changed', async () => {
   const { start } = createCatapult(root);
-  expect(await start({ path: 'a.yaml', version: versionOf('name: before\n'), variables: {}, nodes: 1 })).toMatchObject(changed);
+  expect(await start({ path: 'a.yaml', version: scenarioEtag('name: before\n'), variables: {}, nodes: 1 })).toMatchObject(changed);
 });
 
 it('decodes a non-UTF-8 file correctly, so that saving does not corrupt it', () => {

@@ -1,20 +1,20 @@
 import { describe, expect, it } from 'vitest';
-import { clean } from '../../node/base/clean-text.ts';
-import { boardView } from '../../node/report/board-view.ts';
+import { sanitizeLine } from '../../node/base/clean-text.ts';
+import { dashboardView } from '../../node/report/board-view.ts';
 import { summarize } from '../../node/report/summary.ts';
-import type { BoardView } from '../../node/report/summary-types.ts';
-import { renderBoard, renderPlain } from '../../tools/scoreboard/board.ts';
+import type { DashboardView } from '../../node/report/summary-types.ts';
+import { renderDashboard, renderPlain } from '../../tools/scoreboard/board.ts';
 import { actionsOf, createLoadControl } from '../../tools/scoreboard/keys.ts';
 import { createScoreboard, scoreboardMode } from '../../tools/scoreboard/live.ts';
 import { createStyle } from '../../tools/scoreboard/style.ts';
 import { renderSummary } from '../../tools/scoreboard/summary.ts';
-import { sparkline } from '../../tools/scoreboard/summary-load.ts';
+import { loadSparkline } from '../../tools/scoreboard/summary-load.ts';
 import { displayWidth, truncate, wrap } from '../../tools/scoreboard/text.ts';
-import { sampleAggregate, sampleBoardFacts, sampleFacts } from '../support/sample-run.ts';
+import { sampleAggregate, sampleDashboardFacts, sampleFacts } from '../support/sample-run.ts';
 import { createTinyTerminal } from '../support/tiny-terminal.ts';
 
-const VIEW = boardView(sampleAggregate(22), sampleBoardFacts({ elapsedMs: 22_000, nodesLive: 3, nodesLost: ['node-3'] }));
-const manyGroups = (count: number): BoardView => ({
+const VIEW = dashboardView(sampleAggregate(22), sampleDashboardFacts({ elapsedMs: 22_000, nodesLive: 3, nodesLost: ['node-3'] }));
+const manyGroups = (count: number): DashboardView => ({
   ...VIEW,
   groups: Array.from({ length: count }, (_, index) => ({
     ...VIEW.groups[0]!,
@@ -31,7 +31,7 @@ describe('the dashboard', () => {
       for (const columns of [20, 33, 47, 60, 79, 80, 81, 100, 132, 250]) {
         for (const rows of [2, 5, 24]) {
           for (const hasColor of [false, true]) {
-            const lines = renderBoard(view, { columns, rows }, createStyle(hasColor));
+            const lines = renderDashboard(view, { columns, rows }, createStyle(hasColor));
             expect(lines.length).toBeLessThanOrEqual(rows);
             for (const line of lines) expect(displayWidth(line), line).toBeLessThanOrEqual(columns);
           }
@@ -41,21 +41,21 @@ describe('the dashboard', () => {
   });
 
   it('shows the phase, time, endpoints, nodes and coordinator in its first line', () => {
-    const [first] = renderBoard({ ...VIEW, term: 3 }, { columns: 100, rows: 24 }, createStyle(false));
+    const [first] = renderDashboard({ ...VIEW, term: 3 }, { columns: 100, rows: 24 }, createStyle(false));
     expect(first).toMatch(/^ RUNNING +00:22\/00:30 +endpoints 159\/160 +nodes 3\/4 +coordinator seed term 3/);
   });
 
   it('shows no total duration before the load starts', () => {
-    const forming: BoardView = { ...VIEW, phase: 'forming' };
-    expect(renderBoard(forming, { columns: 100, rows: 24 }, createStyle(false))[0]).toMatch(/^ FORMING +00:22 +endpoints/);
+    const forming: DashboardView = { ...VIEW, phase: 'forming' };
+    expect(renderDashboard(forming, { columns: 100, rows: 24 }, createStyle(false))[0]).toMatch(/^ FORMING +00:22 +endpoints/);
     expect(renderPlain(forming)).toMatch(/^forming 00:22 \| waiting for the nodes to join \|/);
   });
 
   it('shows problem lines only while there are problems', () => {
-    const quiet = renderBoard({ ...VIEW, troubles: [] }, { columns: 80, rows: 24 }, createStyle(false));
+    const quiet = renderDashboard({ ...VIEW, troubles: [] }, { columns: 80, rows: 24 }, createStyle(false));
     const problems = (lines: readonly string[]): string[] => lines.filter((line) => line.startsWith(' !'));
     expect(problems(quiet)).toEqual([]);
-    expect(problems(renderBoard(VIEW, { columns: 80, rows: 24 }, createStyle(false)))).toHaveLength(3);
+    expect(problems(renderDashboard(VIEW, { columns: 80, rows: 24 }, createStyle(false)))).toHaveLength(3);
     expect(VIEW.troubles.map(({ text }) => text)).toEqual([
       'nodes lost: node-3',
       '19 errors: status-503 (18), timeout (1)',
@@ -64,24 +64,24 @@ describe('the dashboard', () => {
   });
 
   it('shows problems even when the groups would fill the screen, and summarizes the hidden groups', () => {
-    const lines = renderBoard(manyGroups(60), { columns: 80, rows: 10 }, createStyle(false));
+    const lines = renderDashboard(manyGroups(60), { columns: 80, rows: 10 }, createStyle(false));
     expect(lines.filter((line) => line.startsWith(' !'))).toHaveLength(VIEW.troubles.length);
     expect(lines.some((line) => line.includes('more groups'))).toBe(true);
   });
 
   it('reports planned endpoints that no node owns', () => {
-    const facts = sampleBoardFacts({
+    const facts = sampleDashboardFacts({
       elapsedMs: 20_000,
-      groups: [{ group: 'viewers', type: 'http', planned: 500, plannedLately: 500, peak: 500 }],
+      groups: [{ group: 'viewers', type: 'http', planned: 500, plannedRecentMin: 500, peak: 500 }],
     });
-    expect(boardView(sampleAggregate(20), facts).troubles.some(({ text }) => /endpoints are not running on any node/.test(text))).toBe(
+    expect(dashboardView(sampleAggregate(20), facts).troubles.some(({ text }) => /endpoints are not running on any node/.test(text))).toBe(
       true,
     );
   });
 
   it('does not mistake a ramp between two windows for a shortfall', () => {
-    const groups = [{ group: 'viewers', type: 'http', planned: 500, plannedLately: 100, peak: 500 }];
-    const { troubles } = boardView(sampleAggregate(20), sampleBoardFacts({ elapsedMs: 20_000, groups }));
+    const groups = [{ group: 'viewers', type: 'http', planned: 500, plannedRecentMin: 100, peak: 500 }];
+    const { troubles } = dashboardView(sampleAggregate(20), sampleDashboardFacts({ elapsedMs: 20_000, groups }));
     expect(troubles.some(({ text }) => /not running on any node/.test(text))).toBe(false);
   });
 
@@ -91,7 +91,7 @@ describe('the dashboard', () => {
       troubles: [{ level: 'error' as const, text: HOSTILE }],
       groups: [{ ...VIEW.groups[0]!, group: HOSTILE, type: HOSTILE }],
     };
-    for (const line of [...renderBoard(view, { columns: 300, rows: 24 }, createStyle(false)), renderPlain(view)]) {
+    for (const line of [...renderDashboard(view, { columns: 300, rows: 24 }, createStyle(false)), renderPlain(view)]) {
       expect(line).not.toMatch(/[\u0000-\u001f\u007f-\u009f\u202e]/);
     }
   });
@@ -137,8 +137,8 @@ describe('the live driver', () => {
     const board = createScoreboard({ mode: 'live', color: true, write: terminal.write, size: () => size });
     return { terminal, board };
   };
-  const plain = (view: BoardView): string[] =>
-    renderBoard(view, { columns: 80, rows: 23 }, createStyle(false)).map((line) => line.trimEnd());
+  const plain = (view: DashboardView): string[] =>
+    renderDashboard(view, { columns: 80, rows: 23 }, createStyle(false)).map((line) => line.trimEnd());
   const stripped = (lines: readonly string[]): string[] => lines.map((line) => line.replace(/ +/g, ' '));
 
   it('redraws in place, including when the dashboard grows or shrinks', () => {
@@ -188,7 +188,7 @@ describe('the live driver', () => {
     current.columns = 40;
     for (const listener of listeners) listener();
     expect(written).toHaveLength(2);
-    expect(written[1]).toContain(renderBoard(VIEW, { columns: 40, rows: 23 }, createStyle(false))[2]);
+    expect(written[1]).toContain(renderDashboard(VIEW, { columns: 40, rows: 23 }, createStyle(false))[2]);
     board.close();
     expect(listeners.size).toBe(0);
   });
@@ -283,7 +283,7 @@ describe('text', () => {
     expect(truncate('abcdef', 4)).toBe('abc…');
     expect(truncate('会議室', 4)).toBe('会…');
     expect(wrap('one two three', 7)).toEqual(['one two', 'three']);
-    expect(clean('a\u001b[2Jb\nc')).toBe('a\ufffd[2Jb c');
+    expect(sanitizeLine('a\u001b[2Jb\nc')).toBe('a\ufffd[2Jb c');
   });
 
   it.each([
@@ -292,6 +292,6 @@ describe('text', () => {
     [[1, 9, 2, 2], 9, 2, '█▂'],
     [[], 1, 5, ''],
   ])('sparkline %j of %i in %i columns', (values, max, width, expected) => {
-    expect(sparkline(values, max, width)).toBe(expected);
+    expect(loadSparkline(values, max, width)).toBe(expected);
   });
 });

@@ -6,16 +6,16 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync, utimesSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { lookAtHost } from '../../node/commands/parts/host-hands.ts';
-import type { Reach } from '../../node/faults/fault.ts';
+import { inspectHost } from '../../node/commands/parts/host-hands.ts';
+import type { FaultScope } from '../../node/faults/fault.ts';
 import { faultType as pause } from '../../node/faults/pause.ts';
 import { throttlesOf } from '../../node/faults/slow-disk.ts';
-import { ONLY_WATCHING, parseScoutFile, readScoutFile } from '../../node/scout/allow-file.ts';
-import { refusalOf } from '../../node/scout/allowance.ts';
+import { MONITOR_ONLY, parseScoutFile, readScoutFile } from '../../node/scout/allow-file.ts';
+import { policyViolationOf } from '../../node/scout/allowance.ts';
 import { cgroupIn } from '../../node/scout/cgroups.ts';
 import { findProcesses } from '../../node/scout/processes.ts';
-import { realFolderOf, victimOf } from '../../node/scout/victims.ts';
-import { faultOf, SURROUNDINGS, scoutFileOf } from '../support/fault-lab.ts';
+import { realFolderOf, targetProcessesOf } from '../../node/scout/victims.ts';
+import { faultOf, PEER_CONTEXT, scoutFileOf } from '../support/fault-lab.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-scout-file-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -35,7 +35,7 @@ describe('reading', () => {
   });
 
   it.each(['', 'allow:\n  # faults: all\n'])('allows nothing with %j', (text) => {
-    expect(parseScoutFile(text, 'scout.yaml')).toEqual({ ok: true, value: ONLY_WATCHING });
+    expect(parseScoutFile(text, 'scout.yaml')).toEqual({ ok: true, value: MONITOR_ONLY });
   });
 
   it.each([
@@ -66,7 +66,8 @@ describe('permissions', () => {
       paths: ['/srv/a'],
     },
   });
-  const refusal = (reach: Reach, forMs?: number) => refusalOf(file, faultOf('pause', 'mixer', forMs), { ...pause, reach: () => reach });
+  const refusal = (reach: FaultScope, forMs?: number) =>
+    policyViolationOf(file, faultOf('pause', 'mixer', forMs), { ...pause, scope: () => reach });
 
   it('allows a fault within the permitted scope and duration', () => {
     const peers = ['10.1.2.0/24', '10.1.0.1', 'DB.example', { zone: 'b', role: 'media' }];
@@ -74,7 +75,7 @@ describe('permissions', () => {
     expect(refusal({}, 300_001)).toContain('allow.maxDuration');
   });
 
-  it.each<Reach>([
+  it.each<FaultScope>([
     { processes: ['sshd'] },
     { processes: ['constructor'] },
     { ports: [10, 21] },
@@ -92,11 +93,18 @@ describe('permissions', () => {
 });
 
 describe.skipIf(process.platform !== 'linux')('fault targets', () => {
-  const contextOf = (written: unknown) => ({ ...SURROUNDINGS, host: lookAtHost(), file: scoutFileOf(written), tag: '', forMs: 0, seed: 0 });
+  const contextOf = (written: unknown) => ({
+    ...PEER_CONTEXT,
+    host: inspectHost(),
+    file: scoutFileOf(written),
+    tag: '',
+    forMs: 0,
+    seed: 0,
+  });
 
   it('are never the scout or its ancestors', () => {
     for (const pid of [1, process.ppid, process.pid])
-      expect(victimOf('a', contextOf({ processes: { a: { pidFile: saved('pid', `${pid}\n`) } } })).ok).toBe(false);
+      expect(targetProcessesOf('a', contextOf({ processes: { a: { pidFile: saved('pid', `${pid}\n`) } } })).ok).toBe(false);
   });
 
   it('are not taken from a stale pid file', () => {

@@ -3,29 +3,29 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { absorbHostWindow, HOST_DECLARATIONS } from '../../node/report/host-families.ts';
+import { addHostWindow, HOST_DECLARATIONS } from '../../node/report/host-families.ts';
 import { HOST_METRICS } from '../../node/report/host-metrics.ts';
 import { createFamilies } from '../../node/report/metric-families.ts';
 import type { Series } from '../../node/report/stats-types.ts';
 import { parseExpression } from '../../node/report/threshold-syntax.ts';
-import { ONLY_WATCHING } from '../../node/scout/allow-file.ts';
-import { increaseOf, parseSelector, select } from '../../node/scout/meters/exposition.ts';
-import { growthOf } from '../../node/scout/meters/meter.ts';
-import { openMeters } from '../../node/scout/meters/meters.ts';
+import { MONITOR_ONLY } from '../../node/scout/allow-file.ts';
+import { increaseOf, parsePrometheusSelector, selectSamples } from '../../node/scout/meters/exposition.ts';
+import { counterIncrease } from '../../node/scout/meters/meter.ts';
+import { openHostMeters } from '../../node/scout/meters/meters.ts';
 import { processIn } from '../../node/scout/meters/proc-text.ts';
 import { metricRows } from '../support/docs.ts';
-import { figuresOf } from '../support/host-figures.ts';
+import { metricValuesOf } from '../support/host-figures.ts';
 
 /** `filesAt` returns the kernel's files at second 0 and at second 1. */
 function measure(filesAt: (second: number) => Record<string, string>) {
   let files = filesAt(0);
   const said: string[] = [];
   const kernel = { read: (path: string) => files[path] ?? '', fullness: () => 0.5, descriptorCount: () => 0 };
-  const meters = openMeters({ file: ONLY_WATCHING, labels: {}, kernel, complain: (sentence) => said.push(sentence) });
-  const first = figuresOf(meters.take(1000));
+  const meters = openHostMeters({ file: MONITOR_ONLY, labels: {}, kernel, reportError: (sentence) => said.push(sentence) });
+  const first = metricValuesOf(meters.take(1000));
   files = filesAt(1);
   const series = meters.take(1000);
-  return { first, series, figures: figuresOf(series), said };
+  return { first, series, figures: metricValuesOf(series), said };
 }
 
 const memory = () => ({ '/proc/meminfo': 'MemTotal:  4000000000 kB\nMemAvailable: 1000000000 kB\nSwapTotal: 10 kB\nSwapFree: 8 kB\n' });
@@ -149,7 +149,7 @@ it.each([
   ['wrapped', 2 ** 32 - 5, 3, 8],
   ['was reset', 3e9, 3, Number.NaN],
   ['has 64 bits and was reset', 2 ** 32 + 5, 9, Number.NaN],
-])('a counter that %s', (_, before, now, growth) => expect(growthOf(before, now)).toBe(growth));
+])('a counter that %s', (_, before, now, growth) => expect(counterIncrease(before, now)).toBe(growth));
 
 it('parses any process name and ignores zombies', () => {
   const stat = (state: string): string => `7 (a) Z (b) ${state} 1 7 7 0 -1 0 0 0 0 0 30 12 99 99 20 0 4 0 555 1000 10\n`;
@@ -158,7 +158,7 @@ it('parses any process name and ignores zombies', () => {
 });
 
 describe("an exporter's page", () => {
-  const selected = (page: string, selector: string) => select(page, parseSelector(selector)!);
+  const selected = (page: string, selector: string) => selectSamples(page, parsePrometheusSelector(selector)!);
   const page = 'calls{room="a} \\"7",kind="sip"} 1 1700000000\ncalls{kind="web",} 2e1\ncalls{kind="x"} NaN\ncalls_max 400\n';
 
   it.each([
@@ -169,7 +169,7 @@ describe("an exporter's page", () => {
   ])('selects %s', (selector, values) => expect([...selected(page, selector).samples.values()]).toEqual(values));
 
   it.each(['rate(calls[1m])', 'calls{kind=~"s.*"}', 'calls{kind=sip}', ''])('rejects the selector %j', (text) => {
-    expect(parseSelector(text)).toBeNull();
+    expect(parsePrometheusSelector(text)).toBeNull();
   });
 
   it('identifies counters by the TYPE line, or else by name', () => {
@@ -197,7 +197,7 @@ it('levels are exported as gauges only while they are measured', () => {
   const all = createFamilies({ declarations: () => HOST_DECLARATIONS });
   const health = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
   const absorb = (series: Series[]) =>
-    absorbHostWindow(all, { number: 1, startMs: 0, durationMs: 1000, series, errors: [], load: [], health });
+    addHostWindow(all, { number: 1, startMs: 0, durationMs: 1000, series, errors: [], load: [], health });
   const values = (name: string) => [...(all.families.get(name)?.series.values() ?? [])].map(({ value }) => value);
   absorb(measure(memory).series);
   expect([values('quilt_host_memory_ratio'), values('quilt_host_swap_bytes')]).toEqual([[0.75], [2048]]);

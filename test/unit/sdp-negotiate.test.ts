@@ -4,8 +4,8 @@
 
 import { describe, expect, it } from 'vitest';
 import { type Direction, parseSdp, type SdpCodec, type SessionDescription, writeSdp } from '../../node/wire/sdp.ts';
-import { type AcceptedMedia, type AgreedMedia, answerOffer, applyAnswer } from '../../node/wire/sdp-negotiate.ts';
-import { held, type LocalMedia, type LocalSession, makeOffer } from '../../node/wire/sdp-offer.ts';
+import { type AcceptedMedia, answerOffer, applyAnswer, type SdpMediaOutcome } from '../../node/wire/sdp-negotiate.ts';
+import { type LocalMedia, type LocalSession, makeOffer, onHold } from '../../node/wire/sdp-offer.ts';
 import type { SrtpKey } from '../../node/wire/srtp.ts';
 
 const CODECS = {
@@ -47,8 +47,8 @@ const read = (...lines: readonly string[]): SessionDescription => {
 interface Exchange {
   readonly offer: SessionDescription;
   readonly answer: SessionDescription;
-  readonly caller: readonly AgreedMedia[];
-  readonly callee: readonly AgreedMedia[];
+  readonly caller: readonly SdpMediaOutcome[];
+  readonly callee: readonly SdpMediaOutcome[];
 }
 function exchange(caller: LocalSession, callee: LocalSession): Exchange {
   const offer = makeOffer(caller);
@@ -58,7 +58,7 @@ function exchange(caller: LocalSession, callee: LocalSession): Exchange {
   if (!applied.ok) throw new Error(applied.refusal);
   return { offer, answer: answered.answer, caller: applied.agreed, callee: answered.agreed };
 }
-function accepted(media: AgreedMedia | undefined): AcceptedMedia {
+function accepted(media: SdpMediaOutcome | undefined): AcceptedMedia {
   if (media === undefined || media.isRejected) throw new Error(`not accepted: ${JSON.stringify(media)}`);
   return media;
 }
@@ -205,13 +205,13 @@ describe('re-offers', () => {
 
   it('hold and resume with the same formats, keys and addresses, and increment the version only on changes', () => {
     const { offer } = exchange(caller, callee);
-    const hold = makeOffer(held(caller), offer);
+    const hold = makeOffer(onHold(caller), offer);
     expect(hold).toEqual({
       ...offer,
       sessionVersion: '2',
       media: offer.media.map((media) => ({ ...media, direction: 'sendonly' })),
     });
-    expect(makeOffer(held(caller), hold)).toEqual(hold);
+    expect(makeOffer(onHold(caller), hold)).toEqual(hold);
     expect(makeOffer(caller, hold)).toEqual({ ...offer, sessionVersion: '3' });
   });
 
@@ -221,12 +221,12 @@ describe('re-offers', () => {
     ['sendonly', 'sendonly'],
     ['inactive', 'inactive'],
   ] as const)('hold %s as %s', (direction, expected) => {
-    expect(held(local(audio({ direction }))).media[0]?.direction).toBe(expected);
+    expect(onHold(local(audio({ direction }))).media[0]?.direction).toBe(expected);
   });
 
   it('from the answerer keep the agreed payload types and the rejected lines', () => {
     const { answer } = exchange(caller, callee);
-    const hold = makeOffer(held(callee), answer);
+    const hold = makeOffer(onHold(callee), answer);
     expect(hold.media.map(({ port, formats, direction }) => [port, formats, direction])).toEqual([
       [5000, '0 101', 'sendonly'],
       [0, '96', 'inactive'],
@@ -248,7 +248,7 @@ describe('re-offers', () => {
 
   it('increment 64-bit versions', () => {
     const offer = { ...makeOffer(caller), sessionVersion: '9007199254740993' };
-    expect(makeOffer(held(caller), offer).sessionVersion).toBe('9007199254740994');
+    expect(makeOffer(onHold(caller), offer).sessionVersion).toBe('9007199254740994');
   });
 });
 

@@ -2,13 +2,22 @@
 
 import { describe, expect, it } from 'vitest';
 import { evenPoints, forEachArrival, poissonPoints } from '../../node/plan/arrivals.ts';
-import type { Segment } from '../../node/plan/scenario-types.ts';
-import { endOf, levelAt, ordersFor, peakOf, type Stage, scaledSegments, segmentsOf, wantedSlots } from '../../node/plan/shape.ts';
+import type { LoadSegment } from '../../node/plan/scenario-types.ts';
+import {
+  curveEndMs,
+  curvePeak,
+  type LoadStage,
+  levelAt,
+  scaleCommandsFor,
+  scaledSegments,
+  segmentsOf,
+  wantedSlots,
+} from '../../node/plan/shape.ts';
 
 const S = 1000;
 
 describe('stages', () => {
-  const rows: [string, Stage[], [number, number][]][] = [
+  const rows: [string, LoadStage[], [number, number][]][] = [
     [
       'ramp',
       [{ kind: 'ramp', to: 100, overMs: 10 * S }],
@@ -94,7 +103,7 @@ describe('stages', () => {
       { kind: 'ramp', to: 4, overMs: S },
       { kind: 'spike', to: 9, overMs: S, forMs: 0 },
     ]);
-    expect([endOf(segments), peakOf(segments)]).toEqual([3 * S, 9]);
+    expect([curveEndMs(segments), curvePeak(segments)]).toEqual([3 * S, 9]);
   });
 
   it.each([
@@ -111,7 +120,7 @@ describe('stages', () => {
 });
 
 describe('scale commands', () => {
-  const flat: Segment[] = [{ fromMs: 0, toMs: 10 * S, fromLevel: 10, toLevel: 10 }];
+  const flat: LoadSegment[] = [{ fromMs: 0, toMs: 10 * S, fromLevel: 10, toLevel: 10 }];
   it('multiply the planned curve from their time on and do not compound', () => {
     const scaled = scaledSegments(flat, [
       { group: '*', factor: 2, atMs: 2 * S },
@@ -121,7 +130,7 @@ describe('scale commands', () => {
   });
   it('keep the duration and split a ramp', () => {
     const scaled = scaledSegments(segmentsOf([{ kind: 'ramp', to: 10, overMs: 10 * S }]), [{ group: '*', factor: 0.5, atMs: 4 * S }]);
-    expect([endOf(scaled), levelAt(scaled, 3999.999), levelAt(scaled, 4000), levelAt(scaled, 8000)]).toEqual([10 * S, 3.999999, 2, 4]);
+    expect([curveEndMs(scaled), levelAt(scaled, 3999.999), levelAt(scaled, 4000), levelAt(scaled, 8000)]).toEqual([10 * S, 3.999999, 2, 4]);
   });
   it('apply to a group by name or *, ordered by time and then by submission', () => {
     const orders = [
@@ -130,12 +139,12 @@ describe('scale commands', () => {
       { group: '*', factor: 2, atMs: 1 },
       { group: 'a', factor: 4, atMs: 5 },
     ];
-    expect(ordersFor('a', orders).map(({ factor }) => factor)).toEqual([2, 3, 4]);
+    expect(scaleCommandsFor('a', orders).map(({ factor }) => factor)).toEqual([2, 3, 4]);
   });
 });
 
 describe('arrivals', () => {
-  const starts = (segments: Segment[], points: (index: number) => number): number[] => {
+  const starts = (segments: LoadSegment[], points: (index: number) => number): number[] => {
     const times: number[] = [];
     forEachArrival(segments, points, (_index, startMs) => times.push(startMs));
     return times;
@@ -157,7 +166,7 @@ describe('arrivals', () => {
     expect(starts(segments, evenPoints)).toEqual([S]);
   });
   it('Poisson arrivals depend only on the seed and have the expected count', () => {
-    const flat: Segment[] = [{ fromMs: 0, toMs: 100 * S, fromLevel: 100, toLevel: 100 }];
+    const flat: LoadSegment[] = [{ fromMs: 0, toMs: 100 * S, fromLevel: 100, toLevel: 100 }];
     const one = starts(flat, poissonPoints(1, 0));
     expect(one).toEqual(starts(flat, poissonPoints(1, 0)));
     expect(one).not.toEqual(starts(flat, poissonPoints(2, 0)));

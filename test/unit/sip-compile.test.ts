@@ -2,9 +2,9 @@
 
 import { expect, it } from 'vitest';
 import { compileSip } from '../../node/endpoints/sip/compile.ts';
-import { optionsShape } from '../../node/endpoints/sip/options.ts';
+import { optionsSchema } from '../../node/endpoints/sip/options.ts';
 
-const options = optionsShape.parse({
+const options = optionsSchema.parse({
   server: 'sip:pbx.example.test',
   from: 'sip:${data.name}@example.test',
   call: 'sip:${data.phone}@${meeting.host}',

@@ -123,8 +123,8 @@ describe('client and server', () => {
     expect(isAuthorized(credentials, passwordHash(algorithm, credentials.username, credentials.realm, 'x'), 'INVITE', body)).toBe(false);
     const info = parseAuthenticationInfo(authenticationInfo(credentials, key, body, 'n9'));
     expect(info?.nextNonce).toBe('n9');
-    expect(info !== null && client.isProven(info, asked, body)).toBe(true);
-    expect(info !== null && client.isProven({ ...info, responseAuth: 'ff' }, asked, body)).toBe(false);
+    expect(info !== null && client.isServerAuthenticated(info, asked, body)).toBe(true);
+    expect(info !== null && client.isServerAuthenticated({ ...info, responseAuth: 'ff' }, asked, body)).toBe(false);
   });
 
   it('increment the nonce count for each request, and reset it for a new nonce', () => {
@@ -139,7 +139,7 @@ describe('client and server', () => {
     ]);
     expect(new Set(seen.map(({ response }) => response)).size).toBe(3);
     expect(seen.map(formatCredentials)[1]).toMatch(/, cnonce="c", qop=auth, nc=00000002$/);
-    expect(client.isProven({ nextNonce: null, responseAuth: null }, seen[0] ?? client.authorize('A', 'sip:x'))).toBeNull();
+    expect(client.isServerAuthenticated({ nextNonce: null, responseAuth: null }, seen[0] ?? client.authorize('A', 'sip:x'))).toBeNull();
   });
 
   it('prefer auth to auth-int', () => {

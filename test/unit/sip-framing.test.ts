@@ -3,16 +3,16 @@
 
 import { describe, expect, it } from 'vitest';
 import { createSipFramer, type SipFramer, type SipFramerInit } from '../../node/wire/sip/framing.ts';
-import { HEAD_BYTES_MAX } from '../../node/wire/sip/head.ts';
+import { SIP_HEAD_BYTES_MAX } from '../../node/wire/sip/head.ts';
 import { bye, invite, inviteOk, register, sipSamples } from '../support/sip-samples.ts';
 
 /** Creates a framer whose events are recorded as text, in order. */
 function listen(init: Partial<SipFramerInit> = {}): { framer: SipFramer; heard: string[]; push: (text: string, size?: number) => void } {
-  const heard: string[] = [];
+  const events: string[] = [];
   const framer = createSipFramer({
-    onMessage: ({ cseqMethod, kind, body }) => heard.push(`${kind} ${cseqMethod} ${body.length}`),
-    onFailure: ({ kind, answer }, isDead) => heard.push(`${kind} ${answer}${isDead ? ' dead' : ''}`),
-    onPing: () => heard.push('ping'),
+    onMessage: ({ cseqMethod, kind, body }) => events.push(`${kind} ${cseqMethod} ${body.length}`),
+    onFailure: ({ kind, responseStatus }, isDead) => events.push(`${kind} ${responseStatus}${isDead ? ' dead' : ''}`),
+    onPing: () => events.push('ping'),
     ...init,
   });
   function push(text: string, size = Number.MAX_SAFE_INTEGER): void {
@@ -24,51 +24,51 @@ function listen(init: Partial<SipFramerInit> = {}): { framer: SipFramer; heard: 
       piece.fill(0x2e);
     }
   }
-  return { framer, heard, push };
+  return { framer, heard: events, push };
 }
 
 const bodyBytes = Buffer.byteLength(invite.slice(invite.indexOf('v=0')));
-const story = `${invite}\r\n\r\n${inviteOk}\r\n${bye}${register}`;
-const told = [`request INVITE ${bodyBytes}`, 'ping', `response INVITE ${bodyBytes}`, 'request BYE 0', 'request REGISTER 0'];
+const streamText = `${invite}\r\n\r\n${inviteOk}\r\n${bye}${register}`;
+const expectedEvents = [`request INVITE ${bodyBytes}`, 'ping', `response INVITE ${bodyBytes}`, 'request BYE 0', 'request REGISTER 0'];
 
 describe('messages', () => {
   it.each([1, 2, 3, 7, 100, 1000, 1_000_000])('in chunks of %d bytes', (size) => {
-    const { heard, push, framer } = listen();
-    push(story, size);
-    expect(heard).toEqual(told);
+    const { heard: events, push, framer } = listen();
+    push(streamText, size);
+    expect(events).toEqual(expectedEvents);
     expect(framer.pendingBytes()).toBe(0);
   });
 
   it('are buffered until their headers and body are complete', () => {
-    const { heard, push, framer } = listen();
+    const { heard: events, push, framer } = listen();
     push(invite.slice(0, 200));
     expect(framer.pendingBytes()).toBe(200);
     push(invite.slice(200, -1));
-    expect([heard, framer.pendingBytes()]).toEqual([[], Buffer.byteLength(invite) - 1]);
+    expect([events, framer.pendingBytes()]).toEqual([[], Buffer.byteLength(invite) - 1]);
     push(`${invite.slice(-1)}${bye}BYE`);
-    expect([heard, framer.pendingBytes()]).toEqual([[`request INVITE ${bodyBytes}`, 'request BYE 0'], 3]);
+    expect([events, framer.pendingBytes()]).toEqual([[`request INVITE ${bodyBytes}`, 'request BYE 0'], 3]);
   });
 
   it('are parsed regardless of the CRLFs between them', () => {
-    const { heard, push } = listen({ onPing: () => {} });
+    const { heard: events, push } = listen({ onPing: () => {} });
     push(sipSamples.join('\r\n\r\n\r\n\r\n\r\n'), 11);
-    expect(heard).toHaveLength(sipSamples.length);
+    expect(events).toHaveLength(sipSamples.length);
   });
 });
 
 describe('keep-alives', () => {
   it('are reported for each double CRLF, for any chunk size', () => {
-    const { heard, push, framer } = listen();
+    const { heard: events, push, framer } = listen();
     push('\r\n');
-    expect(heard).toEqual([]);
+    expect(events).toEqual([]);
     push('\r\n\r\n\r\n', 1);
-    expect([heard, framer.pendingBytes()]).toEqual([['ping', 'ping'], 0]);
+    expect([events, framer.pendingBytes()]).toEqual([['ping', 'ping'], 0]);
   });
 
   it('are not formed from CRLFs on both sides of a message', () => {
-    const { heard, push } = listen();
+    const { heard: events, push } = listen();
     push(`\r\n${bye}\r\n${bye}\r\n`);
-    expect(heard).toEqual(['request BYE 0', 'request BYE 0']);
+    expect(events).toEqual(['request BYE 0', 'request BYE 0']);
   });
 });
 
@@ -76,9 +76,9 @@ describe('faults', () => {
   const faulty = invite.replace('CSeq: 1', 'CSeq: x');
 
   it('in a message of known length are skipped', () => {
-    const { heard, push } = listen();
+    const { heard: events, push } = listen();
     push(`${faulty}${bye}`, 50);
-    expect(heard).toEqual(['cseq 400', 'request BYE 0']);
+    expect(events).toEqual(['cseq 400', 'request BYE 0']);
   });
 
   it.each([
@@ -88,12 +88,12 @@ describe('faults', () => {
     ['a message over the limit', invite.replace(/Content-Length: \d+/, 'l: 300000'), 'too-large 413 dead'],
     ['garbage', 'EHLO me\r\n\r\n', 'garbage null dead'],
     ['unterminated headers', `INVITE sip:a SIP/2.0\r\n${'X: y\r\n'.repeat(11_000)}`, 'too-large null dead'],
-    ['headers over the limit', bye.replace('Reason', `X: ${'y'.repeat(HEAD_BYTES_MAX)}\r\nReason`), 'too-large null dead'],
+    ['headers over the limit', bye.replace('Reason', `X: ${'y'.repeat(SIP_HEAD_BYTES_MAX)}\r\nReason`), 'too-large null dead'],
   ])('in a message of unknown length are fatal: %s', (_what, text, last) => {
     for (const size of [64, 1_000_000]) {
-      const { heard, push, framer } = listen();
+      const { heard: events, push, framer } = listen();
       push(`${bye}${text}${bye}`, size);
-      expect(heard).toEqual(['request BYE 0', last]);
+      expect(events).toEqual(['request BYE 0', last]);
       expect(framer.pendingBytes()).toBe(0);
     }
   });

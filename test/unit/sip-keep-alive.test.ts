@@ -1,13 +1,13 @@
 // Keep-alives of registrations over UDP, in virtual time.
 
 import { expect, it } from 'vitest';
-import { agentInit, createSipLab } from '../support/sipstack-lab.ts';
+import { agentInit, createSipHarness } from '../support/sipstack-lab.ts';
 
 it.each([
   ['own', 2],
   ['shared', 1],
 ] as const)('two phones with %s sockets keep %i flows to the registrar open until they leave', async (localSocket, flows) => {
-  const { clock, network, host } = createSipLab();
+  const { clock, network, host } = createSipHarness();
   const keepAlivesMs = new Map<number, number[]>();
   const registrar = await network.open({
     host: '10.0.0.9',

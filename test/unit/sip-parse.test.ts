@@ -2,7 +2,7 @@
 // limits, and that written values cannot inject headers.
 
 import { describe, expect, it } from 'vitest';
-import { HEAD_BYTES_MAX, HEADERS_MAX } from '../../node/wire/sip/head.ts';
+import { HEADERS_MAX, SIP_HEAD_BYTES_MAX } from '../../node/wire/sip/head.ts';
 import { headerOf, type SipMessage, type SipRequest } from '../../node/wire/sip/message.ts';
 import { parseSip } from '../../node/wire/sip/parse.ts';
 import { isUniqueBranch, parseVia, responseTarget, viaParametersOf } from '../../node/wire/sip/via.ts';
@@ -119,8 +119,8 @@ describe('failures', () => {
     ['a tag without value', edit(';tag=n1', ';tag;tag=n1'), 'address', 400],
     ['an open angle bracket', edit('bridge.example>', 'bridge.example'), 'address', 400],
     ['a missing field of a response', edit(/Via.*\r\n/, '', inviteOk), 'missing-header', null],
-  ])('%s', (_what, text, kind, answer) => {
-    expect(failureOf(text)).toMatchObject({ kind, answer });
+  ])('%s', (_what, text, kind, responseStatus) => {
+    expect(failureOf(text)).toMatchObject({ kind, responseStatus });
   });
 
   it('keep the partial message only for a request', () => {
@@ -134,8 +134,8 @@ describe('failures', () => {
     const many = (count: number) => edit('Max-Forwards', `${'X-Y: z\r\n'.repeat(count)}Max-Forwards`);
     // The INVITE already has 12 headers.
     expect(parse(many(HEADERS_MAX - 12))).toMatchObject({ ok: true });
-    expect(failureOf(many(HEADERS_MAX - 11))).toMatchObject({ kind: 'too-large', answer: 413 });
-    expect(failureOf(edit('Nora', 'N'.repeat(HEAD_BYTES_MAX)))).toMatchObject({ kind: 'too-large', answer: null });
+    expect(failureOf(many(HEADERS_MAX - 11))).toMatchObject({ kind: 'too-large', responseStatus: 413 });
+    expect(failureOf(edit('Nora', 'N'.repeat(SIP_HEAD_BYTES_MAX)))).toMatchObject({ kind: 'too-large', responseStatus: null });
     expect(failureOf(edit('CSeq: 1', `CSeq: ${'9'.repeat(60_000)}`)).detail.length).toBeLessThan(100);
   });
 });

@@ -10,14 +10,14 @@ import { hostNameIn, withAddress } from '../../node/endpoints/sip/sdp-names.ts';
 import { Demux, type DemuxStream, UNBOUND } from '../../node/media/demux.ts';
 import { compileTemplate } from '../../node/plan/template.ts';
 import { sdpOf } from '../../node/sip/body.ts';
-import { replyTo } from '../../node/sip/session-timer.ts';
-import type { RegisterInit, RegistrationEvent } from '../../node/sip/types.ts';
+import { negotiateSessionTimer } from '../../node/sip/session-timer.ts';
+import type { SipRegisterInit, SipRegistrationEvent } from '../../node/sip/types.ts';
 import { parseSdp } from '../../node/wire/sdp.ts';
 import { makeOffer } from '../../node/wire/sdp-offer.ts';
 import type { SipRequest } from '../../node/wire/sip/message.ts';
 import { parseSip } from '../../node/wire/sip/parse.ts';
 import { clockOf } from '../support/call-lab.ts';
-import { createHandClock } from '../support/hand-clock.ts';
+import { createManualRuntimeClock } from '../support/hand-clock.ts';
 
 function requestWith(headers: Readonly<Record<string, string>>, body = ''): SipRequest {
   const lines = {
@@ -84,7 +84,7 @@ describe('media from an unsignaled address', () => {
     payloadTypes: [0],
     address,
     rtcpAddress: address,
-    toldSsrc: null,
+    signaledSsrc: null,
     remoteSsrc: null,
     flowAddress: UNBOUND,
     isGuessed: false,
@@ -98,14 +98,14 @@ describe('media from an unsignaled address', () => {
     demux.add(stream(3, 10), true);
     expect(demux.learn(1, STRANGER, 5, 0, 0)).toBe(3);
     expect(demux.learn(1, 10, 6, 0, 0)).toBe(3);
-    expect([demux.learn(1, STRANGER, 8, 0, 0), demux.refusal]).toEqual([-1, 'stranger']);
+    expect([demux.learn(1, STRANGER, 8, 0, 0), demux.dropReason]).toEqual([-1, 'stranger']);
   });
 
   it('is rejected if two streams are waiting', () => {
     const demux = new Demux(() => 0);
     demux.add(stream(3, 10), true);
     demux.add(stream(4, 11), true);
-    expect([demux.learn(1, STRANGER, 5, 0, 0), demux.refusal]).toEqual([-1, 'stranger']);
+    expect([demux.learn(1, STRANGER, 5, 0, 0), demux.dropReason]).toEqual([-1, 'stranger']);
     // The other stream now has its source, so the assignment is unambiguous.
     demux.learn(1, 10, 6, 0, 0);
     expect(demux.learn(1, STRANGER, 5, 0, 0)).toBe(4);
@@ -113,9 +113,9 @@ describe('media from an unsignaled address', () => {
 });
 
 it('a required session timer is accepted even if none is configured', () => {
-  expect(replyTo(requestWith({ 'Session-Expires': '1800' }), null)).toEqual({ kind: 'none' });
+  expect(negotiateSessionTimer(requestWith({ 'Session-Expires': '1800' }), null)).toEqual({ kind: 'none' });
   const required = { 'Session-Expires': '1800;refresher=uac', Require: 'timer' };
-  expect(replyTo(requestWith(required), null)).toEqual({ kind: 'agreed', intervalS: 1800, refresher: 'uac' });
+  expect(negotiateSessionTimer(requestWith(required), null)).toEqual({ kind: 'agreed', intervalS: 1800, refresher: 'uac' });
 });
 
 describe('a phone whose registrar is down', () => {
@@ -130,21 +130,21 @@ describe('a phone whose registrar is down', () => {
   } as const;
 
   async function start() {
-    const hand = createHandClock();
-    const told: string[] = [];
+    const hand = createManualRuntimeClock();
+    const causes: string[] = [];
     const recovered: number[] = [];
     let refreshes = 0;
-    let say: (event: RegistrationEvent) => void = () => {};
+    let emit: (event: SipRegistrationEvent) => void = () => {};
     const binding = { state: () => 'failed', refresh: () => refreshes++, unregister() {} };
     const agent = {
-      register(init: RegisterInit) {
-        say = init.onState;
+      register(init: SipRegisterInit) {
+        emit = init.onState;
         return binding;
       },
     };
     const series = {
       registerFailed: { add: () => {} },
-      failure: (cause: string) => told.push(cause),
+      failure: (cause: string) => causes.push(cause),
       registerDuration: { record() {} },
       registerRecovery: { record: (ms: number) => recovered.push(ms) },
     };
@@ -173,10 +173,10 @@ describe('a phone whose registrar is down', () => {
     return {
       hand,
       registered,
-      told,
+      told: causes,
       recovered,
       refreshes: () => refreshes,
-      say: (event: object) => say({ ...event, ...at() } as RegistrationEvent),
+      say: (event: object) => emit({ ...event, ...at() } as SipRegistrationEvent),
     };
   }
 

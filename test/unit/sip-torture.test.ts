@@ -4,7 +4,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseCredentials } from '../../node/wire/sip/digest-text.ts';
 import { createSipFramer } from '../../node/wire/sip/framing.ts';
-import { addressHeader, contactsOf, headerValues, numberHeader, parseRetryAfter } from '../../node/wire/sip/headers.ts';
+import { addressHeader, contactsOf, headerValues, numberHeader, parseSipRetryAfter } from '../../node/wire/sip/headers.ts';
 import { headerOf, type SipMessage, type SipParseFailure, type SipRequest } from '../../node/wire/sip/message.ts';
 import { parseSip } from '../../node/wire/sip/parse.ts';
 import { requestProblem, type ServerCapabilities } from '../../node/wire/sip/request-check.ts';
@@ -89,7 +89,7 @@ describe('treatment', () => {
     const result = parseSip(one.bytes);
     const { treatment } = one;
     if (treatment.kind === 'failed') {
-      expect(result).toMatchObject({ ok: false, failure: { kind: treatment.as, answer: treatment.answer } });
+      expect(result).toMatchObject({ ok: false, failure: { kind: treatment.as, responseStatus: treatment.answer } });
       return;
     }
     expect(result).toMatchObject({ ok: true });
@@ -102,10 +102,10 @@ describe('treatment', () => {
   it('can respond to each malformed request', () => {
     const answerable = cases.filter(({ treatment }) => treatment.kind === 'failed' && treatment.answer !== null);
     for (const { label } of answerable) {
-      const { partial, answer } = failureOf(label);
-      if (partial === null || answer === null) throw new Error(`${label} cannot be answered`);
-      const response = writeResponse(partial, { status: answer, toTag: 'x', receivedHost: '203.0.113.1', rport: 5060 });
-      expect(response.toString(), label).toMatch(new RegExp(`^SIP/2\\.0 ${answer} `));
+      const { partial, responseStatus } = failureOf(label);
+      if (partial === null || responseStatus === null) throw new Error(`${label} cannot be answered`);
+      const response = writeResponse(partial, { status: responseStatus, toTag: 'x', receivedHost: '203.0.113.1', rport: 5060 });
+      expect(response.toString(), label).toMatch(new RegExp(`^SIP/2\\.0 ${responseStatus} `));
       expect(response.toString(), label).toMatch(/\r\nVia: SIP\/2\.0\/(UDP|TCP) [^;]+;/);
     }
   });
@@ -238,7 +238,7 @@ describe('3.1.2, invalid', () => {
   });
 
   it('scalarlg: its other numbers are rejected too', () => {
-    expect(parseRetryAfter('36893488147419103232')).toBeNull();
+    expect(parseSipRetryAfter('36893488147419103232')).toBeNull();
   });
 
   it('badinv01: the response is routed by the parsable part of the Via', () => {

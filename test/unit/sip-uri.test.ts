@@ -2,11 +2,11 @@
 // that they determine.
 
 import { describe, expect, it } from 'vitest';
-import { createDestinations } from '../../node/sip/destinations.ts';
+import { createDestinationResolver } from '../../node/sip/destinations.ts';
 import { formatAddress, parseAddress } from '../../node/wire/sip/address.ts';
 import { parseSip } from '../../node/wire/sip/parse.ts';
 import { routedTarget, routeSetOf } from '../../node/wire/sip/route.ts';
-import { escapedUser, formatUri, listedUser, parseUri, type SipUri, type Uri, unescaped } from '../../node/wire/sip/uri.ts';
+import { escapedUser, formatUri, parseUri, type SipUri, toUserPart, type Uri, unescaped } from '../../node/wire/sip/uri.ts';
 import { isSameUri } from '../../node/wire/sip/uri-compare.ts';
 import { inviteOk, sipBytes } from '../support/sip-samples.ts';
 
@@ -92,7 +92,7 @@ it.each([
   ['a%20b 5%', 'a%20b%205%25'],
   ['room (2)', 'room%20(2)'],
 ])('the user %j from a data file becomes %j', (listed, user) => {
-  expect(listedUser(listed)).toBe(user);
+  expect(toUserPart(listed)).toBe(user);
   expect(parseUri(`sip:${user}@h`)).toMatchObject({ user });
 });
 
@@ -143,7 +143,7 @@ it.each([
 ])('%s resolves to %j', (text, expected) => {
   let found: unknown = null;
   const noLookup = (): Promise<string> => Promise.reject(new Error('not needed'));
-  createDestinations(noLookup, 'udp').resolve(text, (destination, detail) => {
+  createDestinationResolver(noLookup, 'udp').resolve(text, (destination, detail) => {
     found = destination ?? detail;
   });
   expect(found).toEqual(expected);

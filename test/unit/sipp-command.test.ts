@@ -1,19 +1,19 @@
 // Tests the command line of a SIPp process, the validation of options by check(), and the interpretation of process exits.
 
 import { expect, it } from 'vitest';
-import { commandOf, controlCommands, destinations, refusalOf } from '../../node/endpoints/sipp/command.ts';
+import { buildSippCommand, compileDestination, controlCommands, reservedFlagReason } from '../../node/endpoints/sipp/command.ts';
 import { endpointType } from '../../node/endpoints/sipp/index.ts';
-import { optionsShape, type SippOptions } from '../../node/endpoints/sipp/options.ts';
-import { firstErrorIn, outcomeOf } from '../../node/endpoints/sipp/outcome.ts';
+import { optionsSchema, type SippOptions } from '../../node/endpoints/sipp/options.ts';
+import { classifySippExit, firstErrorIn } from '../../node/endpoints/sipp/outcome.ts';
 import { NO_FILES } from '../../scenarios/endpoint-kind.ts';
 import { filesOf } from '../support/scenarios.ts';
 
-const optionsOf = (written: object = {}): SippOptions => optionsShape.parse({ server: '127.0.0.1', ...written });
+const optionsOf = (written: object = {}): SippOptions => optionsSchema.parse({ server: '127.0.0.1', ...written });
 const text = (written: object, slots = 4, scenarioFolder = '/run'): string => {
   const options = optionsOf(written);
-  const destination = destinations(options)({ 'endpoint.id': 'e7' });
+  const destination = compileDestination(options)({ 'endpoint.id': 'e7' });
   if (typeof destination === 'string') throw new Error(destination);
-  return commandOf(options, {
+  return buildSippCommand(options, {
     destination,
     scenarioFolder,
     inject: options.inject.map((path) => `/own/${path.slice(2)}`),
@@ -49,16 +49,16 @@ it('uses absolute paths even for a relative run folder, because SIPp runs in its
 });
 
 it('reports which template cannot be rendered', () => {
-  expect(destinations(optionsOf({ user: '${meeting.pin}' }))({})).toBe('${meeting.pin}');
-  expect(destinations(optionsOf({ server: '${meeting.host}' }))({ 'meeting.host': 'not a host' })).toBe('${meeting.host}');
+  expect(compileDestination(optionsOf({ user: '${meeting.pin}' }))({})).toBe('${meeting.pin}');
+  expect(compileDestination(optionsOf({ server: '${meeting.host}' }))({ 'meeting.host': 'not a host' })).toBe('${meeting.host}');
 });
 
 it.each(['-rsa', '-users', '--users', '-nostdin', '-sf', '-bg'])('rejects the argument %s', (flag) => {
-  expect(refusalOf(flag)).toMatch(/./);
+  expect(reservedFlagReason(flag)).toMatch(/./);
 });
 
 it('allows other arguments', () => {
-  expect(['-trace_logs', '-nr', '10', '-default_behaviors'].map(refusalOf)).toEqual([undefined, undefined, undefined, undefined]);
+  expect(['-trace_logs', '-nr', '10', '-default_behaviors'].map(reservedFlagReason)).toEqual([undefined, undefined, undefined, undefined]);
 });
 
 it.each([
@@ -110,8 +110,8 @@ it.each([
   [255, false, 0, 'Overload warning: the watchdog timer', 'generator simulator-crashed'],
   [139, true, 0, '', 'generator simulator-crashed'],
   [null, false, 0, '', 'generator simulator-crashed'],
-])('exit code %s, stop requested: %s, failed calls: %s, %s: %s', (code, isAsked, failedCalls, error, expected) => {
-  const outcome = outcomeOf({ isStarted: true, code, how: `exit code ${code}` }, { isAsked, failedCalls, error });
+])('exit code %s, stop requested: %s, failed calls: %s, %s: %s', (code, isQuitRequested, failedCalls, error, expected) => {
+  const outcome = classifySippExit({ isStarted: true, code, description: `exit code ${code}` }, { isQuitRequested, failedCalls, error });
   expect(outcome === null ? null : `${outcome.side} ${outcome.cause}`).toBe(expected);
   if (outcome !== null) expect(outcome.example).toContain(error === '' ? 'exit code' : error);
 });

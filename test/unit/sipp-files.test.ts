@@ -1,10 +1,10 @@
 // Tests real-world SIPp files: how the rows of an injection file are partitioned, and what an XML scenario requires.
 
 import { describe, expect, it } from 'vitest';
-import { type Injection, partOf, readInjection, widthOf } from '../../node/endpoints/sipp/injection.ts';
-import { needsOf, plainXml } from '../../node/programs/sipp-scenario.ts';
+import { fieldCountOf, type InjectionFile, readInjection, renderInjectionPartition } from '../../node/endpoints/sipp/injection.ts';
+import { normalizeSippXml, sippRequirementsOf } from '../../node/programs/sipp-scenario.ts';
 
-function injectionIn(text: string): Injection {
+function injectionIn(text: string): InjectionFile {
   const read = readInjection(Buffer.from(text));
   if (!read.ok) throw new Error(read.problems[0]?.message);
   return read.value;
@@ -13,13 +13,14 @@ const rowsOf = (text: string): readonly string[] => injectionIn(text).rows;
 
 describe('injection files', () => {
   const users = injectionIn(`SEQUENTIAL\n${Array.from({ length: 10 }, (_, index) => `u${index};p${index}`).join('\n')}\n`);
-  const usersOf = (part: number, parts: number, used = 0): string[] => partOf(users, part, parts, used).trim().split('\n').slice(1);
+  const usersOf = (part: number, parts: number, used = 0): string[] =>
+    renderInjectionPartition(users, part, parts, used).trim().split('\n').slice(1);
 
   it('are partitioned so that every row is in exactly one part', () => {
     const parts = [0, 1, 2].map((part) => usersOf(part, 3));
     expect(parts.flat().sort()).toEqual([...users.rows].sort());
     expect(parts.map((rows) => rows.length)).toEqual([4, 3, 3]);
-    expect(partOf(users, 0, 3, 0)).toMatch(/^SEQUENTIAL\n/);
+    expect(renderInjectionPartition(users, 0, 3, 0)).toMatch(/^SEQUENTIAL\n/);
   });
 
   it('resume where an earlier process of the part stopped, and give each part at least one row', () => {
@@ -43,7 +44,7 @@ describe('injection files', () => {
   it('are unquoted if a spreadsheet quoted them, and otherwise read as SIPp does', () => {
     expect(rowsOf('SEQUENTIAL;;\r\n"1001";"say ""hi""";0049\r\n1002;b;0050\r\n')).toEqual(['1001;say "hi";0049', '1002;b;0050']);
     expect(rowsOf('SEQUENTIAL\n"Ann Lee";1001\n')).toEqual(['"Ann Lee";1001']);
-    expect(widthOf(injectionIn('SEQUENTIAL\nann;one\nbob;two;\n'))).toBe(3);
+    expect(fieldCountOf(injectionIn('SEQUENTIAL\nann;one\nbob;two;\n'))).toBe(3);
   });
 
   it.each([
@@ -57,7 +58,7 @@ describe('injection files', () => {
 
   it('are not partitioned if they use PRINTF', () => {
     const printed = injectionIn('SEQUENTIAL,PRINTF=1000\nu%06d;\n');
-    expect(partOf(printed, 3, 4, 0)).toBe('SEQUENTIAL,PRINTF=1000\nu%06d;\n');
+    expect(renderInjectionPartition(printed, 3, 4, 0)).toBe('SEQUENTIAL,PRINTF=1000\nu%06d;\n');
   });
 });
 
@@ -68,11 +69,11 @@ describe('a scenario', () => {
     const text = xml(
       '<action><exec play_pcap_audio="media/a.pcap"/><exec rtp_stream="b.wav,-1"/><exec rtp_stream="pause"/><exec int_cmd="stop_now"/></action>',
     );
-    expect(needsOf(Buffer.from(text))).toMatchObject({ ok: true, value: { media: ['media/a.pcap', 'b.wav'] } });
+    expect(sippRequirementsOf(Buffer.from(text))).toMatchObject({ ok: true, value: { media: ['media/a.pcap', 'b.wav'] } });
   });
 
   it('reports whether it places calls, and how many injection fields it uses', () => {
-    const needs = (text: string): unknown => needsOf(Buffer.from(`<scenario><nop/>${text}</scenario>`));
+    const needs = (text: string): unknown => sippRequirementsOf(Buffer.from(`<scenario><nop/>${text}</scenario>`));
     const calling = '<!-- <recv request="BYE"/> --><send>INVITE sip:[field0]@h [field2] [field7 file="b.csv"]</send><recv request="BYE"/>';
     expect(needs(calling)).toMatchObject({ value: { isWaiting: false, fields: 3 } });
     expect(needs('<recv crlf="true" request="INVITE"></recv><send>200</send>')).toMatchObject({ value: { isWaiting: true, fields: 0 } });
@@ -80,13 +81,16 @@ describe('a scenario', () => {
 
   it('may contain a bare ampersand and comments; other files are rejected', () => {
     const text = xml('<!-- <exec play_pcap_audio="old.pcap"/> --><action><ereg regexp="a&b<c" assign_to="1"/></action>');
-    expect(needsOf(Buffer.from(text))).toMatchObject({ ok: true, value: { media: [] } });
-    expect(needsOf(Buffer.from('user;password'))).toMatchObject({ ok: false, problems: [{ message: 'contains no <scenario> element' }] });
+    expect(sippRequirementsOf(Buffer.from(text))).toMatchObject({ ok: true, value: { media: [] } });
+    expect(sippRequirementsOf(Buffer.from('user;password'))).toMatchObject({
+      ok: false,
+      problems: [{ message: 'contains no <scenario> element' }],
+    });
   });
 
   it('is converted to UTF-8 without a byte order mark for SIPp', () => {
-    expect(plainXml(Buffer.from(xml('')))).toBeNull();
-    expect(plainXml(Buffer.from(`\ufeff${xml('')}`))).toBe(xml('').replace('ISO-8859-1', 'UTF-8'));
-    expect(plainXml(Buffer.from(`\ufeff${xml('')}`, 'utf16le'))).toContain('<scenario');
+    expect(normalizeSippXml(Buffer.from(xml('')))).toBeNull();
+    expect(normalizeSippXml(Buffer.from(`\ufeff${xml('')}`))).toBe(xml('').replace('ISO-8859-1', 'UTF-8'));
+    expect(normalizeSippXml(Buffer.from(`\ufeff${xml('')}`, 'utf16le'))).toContain('<scenario');
   });
 });

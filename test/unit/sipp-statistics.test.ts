@@ -2,10 +2,10 @@
 // calls, gauges and response times.
 
 import { expect, it } from 'vitest';
-import { createStatistics, durationMs } from '../../node/endpoints/sipp/statistics.ts';
+import { createSippStatistics, parseSippDurationMs } from '../../node/endpoints/sipp/statistics.ts';
 import type { Recorder, Tags } from '../../node/report/stats-types.ts';
 
-function lab() {
+function createFixture() {
   const sums: Record<string, number> = {};
   const samples: Record<string, number[]> = {};
   const failed: string[] = [];
@@ -26,7 +26,7 @@ function lab() {
     rate: () => ({ add: () => {} }),
     gauge: (name, tags) => ({ set: () => {}, add: add(name, tags) }),
   };
-  return { sums, samples, failed, statistics: createStatistics(recorder, (cause) => failed.push(cause)) };
+  return { sums, samples, failed, statistics: createSippStatistics(recorder, (cause) => failed.push(cause)) };
 }
 
 const COLUMNS = [
@@ -37,7 +37,7 @@ const COLUMNS = [
 const rowOf = (...cells: (number | string)[]): string => `${cells.join(';')};`;
 
 it('records the increments of counters, and sums gauges', () => {
-  const { sums, samples, statistics } = lab();
+  const { sums, samples, statistics } = createFixture();
   expect(statistics.row(rowOf(...COLUMNS))).toBe(false);
   expect(statistics.row(rowOf(3, 10, 4, 6, 0, 0, 0, 0, 2, '00:00:01:008000'))).toBe(true);
   expect(statistics.row(rowOf(3, 25, 2, 20, 3, 1, 1, 2, 7, '00:00:00:500000'))).toBe(true);
@@ -53,7 +53,7 @@ it('records the increments of counters, and sums gauges', () => {
 });
 
 it('reports the causes of failed calls, and counts those that SIPp does not explain', () => {
-  const { sums, failed, statistics } = lab();
+  const { sums, failed, statistics } = createFixture();
   for (const line of [rowOf(...COLUMNS), rowOf(3, 5, 0, 0, 4, 2, 1, 0, 0, '00:00:00:000000')]) statistics.row(line);
   expect(failed.sort()).toEqual(['other', 'timeout', 'timeout', 'unexpected-message']);
   expect(sums['sipp_calls_failed timeout']).toBe(2);
@@ -61,7 +61,7 @@ it('reports the causes of failed calls, and counts those that SIPp does not expl
 });
 
 it('counts calls in progress at exit as cut, and removes them from the gauge', () => {
-  const { sums, failed, statistics } = lab();
+  const { sums, failed, statistics } = createFixture();
   for (const line of [rowOf(...COLUMNS), rowOf(3, 5, 5, 0, 0, 0, 0, 0, 0, '00:00:00:000000')]) statistics.row(line);
   statistics.close();
   expect(sums).toMatchObject({ sipp_calls_cut: 5, sipp_calls_active: 0 });
@@ -69,7 +69,7 @@ it('counts calls in progress at exit as cut, and removes them from the gauge', (
 });
 
 it('ignores partial rows and decreasing counters', () => {
-  const { sums, statistics } = lab();
+  const { sums, statistics } = createFixture();
   statistics.row(rowOf(...COLUMNS));
   statistics.row(rowOf(3, 9, 0, 9, 0, 0, 0, 0, 0, ''));
   expect(statistics.row('3;12')).toBe(false);
@@ -78,7 +78,7 @@ it('ignores partial rows and decreasing counters', () => {
 });
 
 it('records response times by timer, and takes the highest timer count as the answered calls', () => {
-  const { samples, statistics } = lab();
+  const { samples, statistics } = createFixture();
   const lines = ['Date_ms;response_time_ms;rtd_no', '4.001;4;1', '5.0;12.5;1', '5.2;700;invite', '6;x;1', '6;-1;1', '6'];
   for (const line of lines) statistics.responseTime(line);
   expect(samples).toEqual({ 'sipp_response_time 1': [4, 12.5], 'sipp_response_time invite': [700] });
@@ -94,5 +94,5 @@ it.each([
   ['', null],
   ['00:00:01', null],
 ])('parses the duration %s', (text, ms) => {
-  expect(durationMs(text)).toBe(ms);
+  expect(parseSippDurationMs(text)).toBe(ms);
 });

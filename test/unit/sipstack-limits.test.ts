@@ -2,23 +2,23 @@
 // calls are ringing.
 
 import { describe, expect, it } from 'vitest';
-import type { CallEvent, IncomingCall, SipCall } from '../../node/sip/types.ts';
+import type { SipCall, SipCallEvent, SipIncomingCall } from '../../node/sip/types.ts';
 import { describeEvent } from '../support/sipstack-calls.ts';
-import { agentInit, createSipLab } from '../support/sipstack-lab.ts';
+import { agentInit, createSipHarness } from '../support/sipstack-lab.ts';
 import { SDP } from '../support/sipstack-wire.ts';
 
 async function pair(
   limits: { calls?: number; transactions?: number } = {},
-  onInvite: (call: IncomingCall) => void = (call) => call.ring(),
+  onInvite: (call: SipIncomingCall) => void = (call) => call.ring(),
 ) {
-  const lab = createSipLab();
+  const lab = createSipHarness();
   const here = await lab.host('10.0.0.1');
   const there = await lab.host('10.0.0.2', { limits });
   const caller = await here.stack.createAgent(agentInit('a', '10.0.0.1'));
   const called = await there.stack.createAgent(agentInit('b', '10.0.0.2', { onInvite }));
   const events: string[] = [];
   const invite = (agent = caller, ip = '10.0.0.2', user = 'b'): SipCall =>
-    agent.invite({ target: `sip:${user}@${ip}`, sdp: SDP, onEvent: (event: CallEvent) => void events.push(describeEvent(event)) });
+    agent.invite({ target: `sip:${user}@${ip}`, sdp: SDP, onEvent: (event: SipCallEvent) => void events.push(describeEvent(event)) });
   return { ...lab, here, there, caller, called, events, invite };
 }
 
@@ -80,7 +80,7 @@ describe('an agent that closes', () => {
   });
 
   it('during an outgoing call keeps the INVITE for 64 * T1, and hangs up if it is answered in that time', async () => {
-    const calls: IncomingCall[] = [];
+    const calls: SipIncomingCall[] = [];
     const { clock, here, there, caller, invite } = await pair({}, (call) => {
       calls.push(call);
       call.listen(() => {});
@@ -106,7 +106,7 @@ describe('an agent that closes', () => {
 
 describe('a stack with a target allowlist', () => {
   it('fails a call to another host, and does not follow a redirect or a Contact to one', async () => {
-    const lab = createSipLab();
+    const lab = createSipHarness();
     const sentTo = new Set<string>();
     lab.network.onSent = (_text, from, to) => void (from.host === '10.0.0.1' && sentTo.add(to.host));
     const admit = (host: string): void => {

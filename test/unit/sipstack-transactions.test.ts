@@ -3,11 +3,11 @@
 
 import { callStories } from '../support/sipstack-call-stories.ts';
 import { dialogStories } from '../support/sipstack-dialog-stories.ts';
-import { itTells } from '../support/sipstack-golden.ts';
+import { testTranscripts } from '../support/sipstack-golden.ts';
 import { clientInvite, clientOther, serverInvite, serverOther } from '../support/sipstack-stories.ts';
 
-itTells('client-invite', clientInvite);
-itTells('client-other', clientOther);
-itTells('server-invite', serverInvite);
-itTells('server-other', serverOther);
-for (const [file, stories] of Object.entries({ ...callStories, ...dialogStories })) itTells(file, stories);
+testTranscripts('client-invite', clientInvite);
+testTranscripts('client-other', clientOther);
+testTranscripts('server-invite', serverInvite);
+testTranscripts('server-other', serverOther);
+for (const [file, stories] of Object.entries({ ...callStories, ...dialogStories })) testTranscripts(file, stories);

@@ -7,18 +7,18 @@ import { callMetrics } from '../../node/calls/metrics.ts';
 import { visitMetrics } from '../../node/endpoints/webrtc/metrics.ts';
 import { sum } from '../../node/report/numbers.ts';
 import { sizePage } from '../../node/report/page/size-page.ts';
-import { answersOf, exitOf, generatorCores } from '../../node/report/size/answers.ts';
-import { advance, createSearch } from '../../node/report/size/search.ts';
-import { judgeStretch } from '../../node/report/size/seconds.ts';
-import type { Judged, SearchPorts, Second, Sizing, Split } from '../../node/report/size/types.ts';
+import { generatorCores, searchResultsOf, sizingExitOf } from '../../node/report/size/answers.ts';
+import { advanceSearch, createSearchState } from '../../node/report/size/search.ts';
+import { evaluateInterval } from '../../node/report/size/seconds.ts';
+import type { CpuSplit, EvaluatedThreshold, SearchPorts, Sizing, SwarmSecond } from '../../node/report/size/types.ts';
 import { fitUsl } from '../../node/report/size/usl.ts';
-import { beginWeighing, type WeighingPorts, weigh } from '../../node/report/size/weighing.ts';
-import { sizingText } from '../../node/report/size/words.ts';
+import { advanceCpuProfiling, type CpuProfilingPorts, startCpuProfiling } from '../../node/report/size/weighing.ts';
+import { formatSizing } from '../../node/report/size/words.ts';
 import { makeWindow } from '../support/windows.ts';
 
-type Twist = (load: number, atS: number) => Partial<Second>;
+type Twist = (load: number, atS: number) => Partial<SwarmSecond>;
 
-type Judge = (seconds: readonly Second[]) => Judged;
+type Judge = (seconds: readonly SwarmSecond[]) => EvaluatedThreshold;
 
 const byLatency: Judge = (seconds) => {
   const samples = seconds.flatMap(({ latencyMs }) => latencyMs ?? []);
@@ -48,12 +48,15 @@ function bridge(ports: number, crashes: boolean): Twist {
 
 /** Runs a search against an unbounded queue whose latency must stay below 200 ms. */
 function searched(capacity: number, twist: Twist = () => ({}), need?: number, judge = byLatency): Sizing {
-  const search = createSearch({ from: 50, upTo: 1000, isWhole: true, precision: 0.05, holdS: 10, patienceS: 60 }, { beginS: 0, fullS: 1 });
+  const search = createSearchState(
+    { from: 50, upTo: 1000, isWhole: true, precision: 0.05, holdS: 10, patienceS: 60 },
+    { beginS: 0, fullS: 1 },
+  );
   const rng = createRng(capacity);
-  const seconds: Second[] = [];
+  const seconds: SwarmSecond[] = [];
   const ports: SearchPorts = {
-    order: () => ({ beginS: seconds.length, fullS: seconds.length + 1 }),
-    judge: (fromS, untilS) => [judge(seconds.slice(fromS, untilS))],
+    setLoad: () => ({ beginS: seconds.length, fullS: seconds.length + 1 }),
+    evaluate: (fromS, untilS) => [judge(seconds.slice(fromS, untilS))],
   };
   let backlog = 0;
   while (search.ending === null) {
@@ -72,7 +75,7 @@ function searched(capacity: number, twist: Twist = () => ({}), need?: number, ju
       tainted: [],
       ...twist(load, seconds.length),
     };
-    advance(search, seconds.push(second) - 1, second, ports);
+    advanceSearch(search, seconds.push(second) - 1, second, ports);
   }
   const { steps, ending } = search;
   return {
@@ -82,7 +85,7 @@ function searched(capacity: number, twist: Twist = () => ({}), need?: number, ju
     upTo: 1000,
     ending,
     steps,
-    ...answersOf(steps, need),
+    ...searchResultsOf(steps, need),
     generator: null,
     notes: [],
   };
@@ -99,9 +102,9 @@ describe('the search', () => {
   it('stays within its upper limit and claims no more than that', () => {
     const sizing = searched(5000, undefined, 9000);
     expect(sizing.steps.map(({ load }) => load)).toEqual([50, 100, 200, 400, 800, 1000, 1000]);
-    expect(sizingText(sizing)).toMatch(/at least 1,000 users.*was not measured/s);
+    expect(formatSizing(sizing)).toMatch(/at least 1,000 users.*was not measured/s);
     expect(sizing.need).toMatchObject({ times: { low: null, high: 9 }, throughputPerS: null, isExtrapolated: true });
-    expect(exitOf(sizing)).toBe('thresholdFailed');
+    expect(sizingExitOf(sizing)).toBe('thresholdFailed');
     expect(generatorCores(sizing.steps, 9000)).toBeCloseTo(9.05);
   });
 
@@ -112,8 +115,8 @@ describe('the search', () => {
 
   it.each([15, 45])('is not misled by the quiet periods between failures every %d s', (everyS) => {
     const sizing = searched(5000, (load, atS) => ({ started: load, failed: atS % everyS >= everyS - 2 ? load : 0 }), 20, byFailures);
-    expect(sizingText(sizing)).toMatch(/did not hold at any tested load.*held for 10 s, but not when repeated/s);
-    expect(exitOf(sizing)).toBe('thresholdFailed');
+    expect(formatSizing(sizing)).toMatch(/did not hold at any tested load.*held for 10 s, but not when repeated/s);
+    expect(sizingExitOf(sizing)).toBe('thresholdFailed');
   });
 
   it.each([
@@ -122,13 +125,13 @@ describe('the search', () => {
   ])('distinguishes a random failure rate of %f from 0.01', (share, exit) => {
     const rng = createRng(1);
     const twist: Twist = () => ({ started: 10, failed: Number(rng.float() < 10 * share) });
-    for (let round = 0; round < 2; round++) expect(exitOf(searched(5000, twist, undefined, byFailures))).toBe(exit);
+    for (let round = 0; round < 2; round++) expect(sizingExitOf(searched(5000, twist, undefined, byFailures))).toBe(exit);
   });
 
   it('does not confirm a rate from too few samples', () => {
     const sizing = searched(5000, () => ({ started: 1 }), 20, byFailures);
-    expect(sizingText(sizing)).toMatch(/may sustain 1,000 users.*0 % of 120: too few/s);
-    expect(exitOf(sizing)).toBe('thresholdFailed');
+    expect(formatSizing(sizing)).toMatch(/may sustain 1,000 users.*0 % of 120: too few/s);
+    expect(sizingExitOf(sizing)).toBe('thresholdFailed');
   });
 
   it.each([
@@ -137,8 +140,8 @@ describe('the search', () => {
     ['failures, when overload drops all calls', true, byFailures],
   ])('sizes long-lived calls by %s', (_, crashes, judge) => {
     const sizing = searched(5000, bridge(11, crashes), undefined, judge);
-    expect(sizingText(sizing)).toContain('The target sustains 11 users, but not 12');
-    expect(exitOf(sizing)).toBe('pass');
+    expect(formatSizing(sizing)).toContain('The target sustains 11 users, but not 12');
+    expect(sizingExitOf(sizing)).toBe('pass');
   });
 
   it.each([
@@ -153,13 +156,13 @@ describe('the search', () => {
     const written = { selectorText: metric, expressionText: 'rate<0.01', abortOnFail: false, delayAbortEvalMs: 0 };
     const thresholds = [{ ...written, metric, tags: {}, aggregation: { name: 'rate' }, operator: '<', limit: 0.01 }] as const;
     const metrics = [...callMetrics('h323', { answer: '', ringing: '', request: '' }), ...visitMetrics];
-    expect(judgeStretch([{ node: 'a', window }], { thresholds, metrics }, 0, 1000)).toMatchObject([{ observed: 0.005, state: 'pass' }]);
+    expect(evaluateInterval([{ node: 'a', window }], { thresholds, metrics }, 0, 1000)).toMatchObject([{ observed: 0.005, state: 'pass' }]);
   });
 
   it('does not attribute a generator limit to the target', () => {
     const sizing = searched(5000, (load) => (load > 300 ? { latencyMs: 900, tainted: ['worker stalled'] } : {}));
-    expect(sizingText(sizing)).toMatch(/at least 300 users.*the generator was the limit \(worker stalled\)/s);
-    expect(exitOf(sizing)).toBe('generatorOverloaded');
+    expect(formatSizing(sizing)).toMatch(/at least 300 users.*the generator was the limit \(worker stalled\)/s);
+    expect(sizingExitOf(sizing)).toBe('generatorOverloaded');
   });
 
   it('does not count absent users as sustained', () => {
@@ -182,7 +185,7 @@ describe('the search', () => {
   it('gives up on a target that fails at any load', () => {
     const sizing = searched(5000, () => ({ latencyMs: 900 }));
     expect(sizing.steps.map(({ load }) => load)).toEqual([50, 25, 13, 7]);
-    expect(exitOf(sizing)).toBe('thresholdFailed');
+    expect(sizingExitOf(sizing)).toBe('thresholdFailed');
   });
 
   it('renders a page with the plot and escapes names', () => {
@@ -194,27 +197,32 @@ describe('the search', () => {
 
 describe('measuring the cost per endpoint type', () => {
   /** Simulates 100 users, where a SIP caller costs 30 times as much as an HTTP user. */
-  function weighed(callers: number, noise: number, twist: Twist = () => ({})): Split {
+  function weighed(callers: number, noise: number, twist: Twist = () => ({})): CpuSplit {
     const rng = createRng(3);
     const loads = new Map<string, number>();
     let atS = 0;
-    const order = (load: number, types = ['sip', 'http']) => {
+    const setLoad = (load: number, types = ['sip', 'http']) => {
       for (const type of types) loads.set(type, load);
       return { beginS: atS, fullS: atS + 1 };
     };
-    const ports: WeighingPorts = { judge: () => [], order, raise: (type, load) => order(load, [type]) };
+    const ports: CpuProfilingPorts = { evaluate: () => [], setLoad, raise: (type, load) => setLoad(load, [type]) };
     const groups = [
       { type: 'sip', share: callers / 100, isWhole: true, cores: 0.03 },
       { type: 'http', share: 1 - callers / 100, isWhole: true, cores: 0.001 },
     ];
-    const weighing = beginWeighing({ from: 10, upTo: 100, isWhole: true, precision: 0.05, holdS: 10, patienceS: 60 }, groups, 100, ports);
+    const weighing = startCpuProfiling(
+      { from: 10, upTo: 100, isWhole: true, precision: 0.05, holdS: 10, patienceS: 60 },
+      groups,
+      100,
+      ports,
+    );
     for (; weighing.split === null; atS++) {
       const cpuCores = groups.reduce(
         (all, { type, share, cores }) => all + cores * Math.ceil(share * loads.get(type)!),
         0.2 + noise * rng.float(),
       );
       const second = { throughputPerS: 1, latencyMs: 1, active: 1, started: 0, failed: 0, absent: 0, cpuCores, tainted: [] };
-      weigh(weighing, atS, { ...second, ...twist(loads.get('sip')!, atS) }, ports);
+      advanceCpuProfiling(weighing, atS, { ...second, ...twist(loads.get('sip')!, atS) }, ports);
     }
     return weighing.split;
   }
@@ -263,8 +271,8 @@ describe('the USL fit', () => {
       thresholds: [],
     } as const;
     const held = points(() => 0).map((point) => ({ ...rest, ...point }));
-    expect(answersOf(held, 200).need?.throughputPerS?.value).toBeCloseTo(truth(200));
-    expect(answersOf([...held, { ...rest, outcome: 'broke', load: 200, throughputPerS: 0 }], 200).need?.throughputPerS).toBeNull();
+    expect(searchResultsOf(held, 200).need?.throughputPerS?.value).toBeCloseTo(truth(200));
+    expect(searchResultsOf([...held, { ...rest, outcome: 'broke', load: 200, throughputPerS: 0 }], 200).need?.throughputPerS).toBeNull();
   });
 
   it('has confidence intervals that mostly contain the true extrapolated value', () => {

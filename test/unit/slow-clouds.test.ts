@@ -1,19 +1,19 @@
 // Tests the progress message for a slow provider, which is printed once for all identical pending calls.
 
 import { expect, it } from 'vitest';
-import type { Cloud, LaunchOrder } from '../../bootstrap/cloud.ts';
-import { createSlowClouds } from '../../node/commands/parts/slow-clouds.ts';
+import type { Cloud, CloudLaunchRequest } from '../../bootstrap/cloud.ts';
+import { createCloudWaitMessages } from '../../node/commands/parts/slow-clouds.ts';
 import { memoryCloud } from '../support/clouds/memory.ts';
-import { createHandClock } from '../support/hand-clock.ts';
+import { createManualRuntimeClock } from '../support/hand-clock.ts';
 
 it('is silent for fast responses, and reports slow ones after five seconds and then every minute', async () => {
-  const clock = createHandClock();
+  const clock = createManualRuntimeClock();
   const said: string[] = [];
-  const telling = createSlowClouds({ clock, say: (text) => said.push(text) });
+  const telling = createCloudWaitMessages({ clock, print: (text) => said.push(text) });
   const answer = Promise.withResolvers<readonly []>();
   const slow: Cloud = { ...memoryCloud({ capacity: 1 }), validate: () => answer.promise };
   const cloud = telling('aws', slow);
-  const order = { region: 'us-east-1' } as LaunchOrder;
+  const order = { region: 'us-east-1' } as CloudLaunchRequest;
   expect(await cloud.list({ region: 'us-east-1', runId: null })).toEqual({ ok: true, value: [] });
   const both = [cloud.validate(order), cloud.validate(order)];
   await clock.advance(4_900);

@@ -1,13 +1,13 @@
 // Tests the sparkline of the last minute: spikes are preserved, missing data is blank, and it fits its width.
 
 import { describe, expect, it } from 'vitest';
-import type { BoardView } from '../../node/report/summary-types.ts';
-import { renderBoard } from '../../tools/scoreboard/board.ts';
+import type { DashboardView } from '../../node/report/summary-types.ts';
+import { renderDashboard } from '../../tools/scoreboard/board.ts';
 import { extendHistory, NO_HISTORY, SPARK_COLUMNS, SPARK_S, sparkline } from '../../tools/scoreboard/sparkline.ts';
 import { createStyle } from '../../tools/scoreboard/style.ts';
 import { displayWidth } from '../../tools/scoreboard/text.ts';
 
-const view = (p95Ms: number | null): BoardView => ({
+const view = (p95Ms: number | null): DashboardView => ({
   boardVersion: 1,
   scenario: 's',
   phase: 'running',
@@ -45,10 +45,10 @@ describe('a sparkline', () => {
     for (let second = 0; second < 90; second++) history = extendHistory(history, view(second));
     expect(history.groups.get('callers')?.length).toBe(SPARK_S);
     for (const columns of [40, 60, 80, 100, 160]) {
-      const lines = renderBoard(view(90), { columns, rows: 24 }, createStyle(false), { history });
+      const lines = renderDashboard(view(90), { columns, rows: 24 }, createStyle(false), { history });
       for (const line of lines) expect(displayWidth(line)).toBeLessThanOrEqual(columns);
     }
-    expect(renderBoard(view(90), { columns: 120, rows: 24 }, createStyle(false), { history })[2]).toMatch(/▆|▇/);
-    expect(renderBoard(view(90), { columns: 120, rows: 24 }, createStyle(false))[2]).not.toMatch(/▆|▇/);
+    expect(renderDashboard(view(90), { columns: 120, rows: 24 }, createStyle(false), { history })[2]).toMatch(/▆|▇/);
+    expect(renderDashboard(view(90), { columns: 120, rows: 24 }, createStyle(false))[2]).not.toMatch(/▆|▇/);
   });
 });

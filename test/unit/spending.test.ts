@@ -1,17 +1,25 @@
 // Tests cost tracking: an instance's cost by time and traffic, the swarm total, and when the cost limit must end the run.
 
 import { describe, expect, it } from 'vitest';
-import { sentBytesIn } from '../../node/adapters/network-bytes.ts';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
-import { select } from '../../node/report/aggregate-read.ts';
-import { BILLED_S_MIN, type MachinePrice, mustEndFor, type Sent, spendingOf, spendingSeries, withEnd } from '../../node/report/spending.ts';
+import { parseSentBytes } from '../../node/adapters/network-bytes.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
+import { selectMetric } from '../../node/report/aggregate-read.ts';
+import {
+  BILLED_S_MIN,
+  type MachinePrice,
+  mustStopForCost,
+  type OutboundTraffic,
+  spendingOf,
+  spendingSeries,
+  withProjectedCost,
+} from '../../node/report/spending.ts';
 import type { Window } from '../../node/report/stats-types.ts';
 import { createSpendMeter } from '../../node/runtime/spend-meter.ts';
 import { spendingText } from '../../tools/scoreboard/board.ts';
 
 const HOUR_MS = 3_600_000;
 const price: MachinePrice = { usdPerHour: 3.6, usdPerGB: 0.1, paidSinceWallMs: 1000 };
-const NOTHING: Sent = { bytes: 0, bytesLately: 0, spanMs: 1000 };
+const NOTHING: OutboundTraffic = { bytes: 0, recentBytes: 0, spanMs: 1000 };
 const lastOf = (series: ReturnType<typeof spendingSeries>): number[] =>
   series.map(({ data }) => (data.kind === 'gauge' ? data.last : Number.NaN));
 
@@ -27,7 +35,7 @@ describe("a node's instance", () => {
   });
 
   it('adds the cost of sent traffic, with the hourly rate taken from the last window', () => {
-    const [usd, perHour] = lastOf(spendingSeries(price, 1000 + HOUR_MS, { bytes: 2e9, bytesLately: 1e6, spanMs: 1000 }));
+    const [usd, perHour] = lastOf(spendingSeries(price, 1000 + HOUR_MS, { bytes: 2e9, recentBytes: 1e6, spanMs: 1000 }));
     expect(usd).toBeCloseTo(3.8, 12);
     // 1 MB per second is 3.6 GB per hour.
     expect(perHour).toBeCloseTo(3.6 + 0.36, 12);
@@ -49,15 +57,15 @@ describe("a node's instance", () => {
   eth0:1200 3 0 0 0 0 0 0 4500 2 0 0 0 0 0 0
   eth1: 12 3 0 0 0 0 0 0 500 2 0 0 0 0 0 0
 `;
-    expect(sentBytesIn(text)).toBe(5000);
+    expect(parseSentBytes(text)).toBe(5000);
   });
 });
 
 describe('the swarm total', () => {
   const aggregate = createAggregate({ isWinner: () => true });
-  absorb(aggregate, 'a', windowOf(1, 0, spendingSeries({ ...price, paidSinceWallMs: 0 }, HOUR_MS, NOTHING)));
-  absorb(aggregate, 'b', windowOf(1, 20_000, spendingSeries({ ...price, paidSinceWallMs: 0 }, 2 * HOUR_MS, NOTHING)));
-  absorb(aggregate, 'free', windowOf(1, 20_000, []));
+  addWindowToAggregate(aggregate, 'a', windowOf(1, 0, spendingSeries({ ...price, paidSinceWallMs: 0 }, HOUR_MS, NOTHING)));
+  addWindowToAggregate(aggregate, 'b', windowOf(1, 20_000, spendingSeries({ ...price, paidSinceWallMs: 0 }, 2 * HOUR_MS, NOTHING)));
+  addWindowToAggregate(aggregate, 'free', windowOf(1, 20_000, []));
 
   it('includes the cost of a departed node, but not its hourly rate', () => {
     const spending = spendingOf(aggregate, 20);
@@ -65,8 +73,8 @@ describe('the swarm total', () => {
     expect(spending?.usd).toBeCloseTo(10.8, 12);
     expect(spending?.usdPerHour).toBeCloseTo(3.6, 12);
     // Thresholds see the same values.
-    expect(select(aggregate, 'cost_usd', {})).toMatchObject({ value: spending?.usd });
-    expect(select(aggregate, 'cost_usd_per_hour', {})).toMatchObject({ value: spending?.usdPerHour });
+    expect(selectMetric(aggregate, 'cost_usd', {})).toMatchObject({ value: spending?.usd });
+    expect(selectMetric(aggregate, 'cost_usd_per_hour', {})).toMatchObject({ value: spending?.usdPerHour });
   });
 
   it('is null without a price or a limit', () => {
@@ -80,13 +88,13 @@ describe('the swarm total', () => {
     ['when the shutdown would just reach the limit', { usd: 9.9, usdPerHour: 3.6, limitUsd: 10, machines: 1 }, true],
     ['when the limit is exceeded', { usd: 10.1, usdPerHour: 0, limitUsd: 10, machines: 1 }, true],
   ] as const)('ends the run %s', (_when, spending, mustEnd) => {
-    expect(mustEndFor(spending, 100_000)).toBe(mustEnd);
+    expect(mustStopForCost(spending, 100_000)).toBe(mustEnd);
   });
 });
 
 it('projects the final cost from the amount spent and the current rate', () => {
   const spending = { usd: 2, usdPerHour: 3, limitUsd: null, machines: 4 };
-  expect(withEnd(spending, HOUR_MS / 2)).toEqual({ ...spending, usdAtEnd: 3.5 });
-  expect(spendingText(withEnd(spending, HOUR_MS / 2))).toBe('spent 2.00 USD, 3.00 USD per hour, 3.50 USD at the end');
+  expect(withProjectedCost(spending, HOUR_MS / 2)).toEqual({ ...spending, usdAtEnd: 3.5 });
+  expect(spendingText(withProjectedCost(spending, HOUR_MS / 2))).toBe('spent 2.00 USD, 3.00 USD per hour, 3.50 USD at the end');
   expect(spendingText({ ...spending, limitUsd: 9 }), 'a finished run').toBe('spent 2.00 USD of 9.00 USD, 3.00 USD per hour');
 });

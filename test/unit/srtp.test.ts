@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
 import { REPLAY_WINDOW, SRTP_MALFORMED, SRTP_NOT_AUTHENTIC, SRTP_REPLAYED, SSRC_COUNT_MAX } from '../../node/wire/srtp.ts';
 import { createAuthenticator } from '../../node/wire/srtp-auth.ts';
-import { type CipherMaker, createKeystream, deriveKeys, portableCipher } from '../../node/wire/srtp-cipher.ts';
+import { type CipherFactory, createKeystream, deriveKeys, portableCipher } from '../../node/wire/srtp-cipher.ts';
 import { ciphers, createSrtpReceiver, createSrtpSender, keyAndSalt } from '../support/srtp-copies.ts';
 
 const hex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text.replaceAll(/\s/g, ''), 'hex'));
@@ -38,7 +38,7 @@ describe('vectors', () => {
 describe.each(ciphers.filter(({ key }) => key.suite === 'AEAD_AES_128_GCM'))('$name', ({ key, maker }) => {
   it('protects and unprotects the RTCP packets of RFC 7714, 17', () => {
     const keys = { cipher: hex('000102030405060708090a0b0c0d0e0f'), salt: Buffer.from('Quid pro quo'), auth: hex('') };
-    const given: CipherMaker = (suite, _, isRtcp) => maker(suite, keys, isRtcp);
+    const given: CipherFactory = (suite, _, isRtcp) => maker(suite, keys, isRtcp);
     const plain = `81c8000d4d6172734e5450314e545032525450200000042a0000e9304c756e61${'deadbeef'.repeat(5)}`;
     const secret = '63e94885dcdab67ca727d7662f6b7e997ff5c0f76c06f32dc676a5f1730d6fda4ce09b4686303ded0bb9275b';
     const sealed = `81c8000d4d617273${secret}c84aa45896cf4d2fc5abf87245d9eade800005d4`;

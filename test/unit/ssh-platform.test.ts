@@ -2,18 +2,18 @@
 
 import { machine } from 'node:os';
 import { describe, expect, it } from 'vitest';
-import type { LaunchOrder } from '../../bootstrap/cloud.ts';
-import { PLATFORM_PROGRAM } from '../../bootstrap/clouds/ssh/host-programs.ts';
+import type { CloudLaunchRequest } from '../../bootstrap/cloud.ts';
+import { PLATFORM_SCRIPT } from '../../bootstrap/clouds/ssh/host-programs.ts';
 import { createSshCloud } from '../../bootstrap/clouds/ssh/index.ts';
 
 const PLATFORMS: Record<string, string> = { mac: `Darwin ${machine()}`, mainframe: 'Linux s390x', same: `Linux ${machine()}` };
 const hosts = Object.keys(PLATFORMS).map((name) => ({ name, host: name, user: null, port: 22, cores: null, labels: {}, folder: 'x' }));
 const cloud = createSshCloud(new Map([['lab', hosts]]), async ({ name }, program) => {
-  if (program === PLATFORM_PROGRAM) return { lines: [PLATFORMS[name] ?? ''], refusal: null };
-  return { lines: program.includes('answer started') ? ['started'] : [], refusal: null };
+  if (program === PLATFORM_SCRIPT) return { lines: [PLATFORMS[name] ?? ''], error: null };
+  return { lines: program.includes('answer started') ? ['started'] : [], error: null };
 });
 
-const order = (count: number): LaunchOrder => ({
+const order = (count: number): CloudLaunchRequest => ({
   runId: 'run1',
   orderId: 'order-0',
   expiresWallMs: 1_900_000_000_000,

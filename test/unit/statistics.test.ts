@@ -13,7 +13,7 @@ import { RUN_OUTPUTS } from '../../node/commands/parts/run-outputs.ts';
 import type { NodeState } from '../../node/core/state.ts';
 import { nodeName } from '../../node/core/view.ts';
 import { EMPTY_VIEW } from '../../node/delivery/messages.ts';
-import type { RecentJudgements } from '../../node/goblin/recent.ts';
+import type { RecentEvaluations } from '../../node/goblin/recent.ts';
 import { openRowFile, type RowFile } from '../../node/outputs/row-file.ts';
 import { mergeWindows, type NodeWindow } from '../../node/report/merge-windows.ts';
 import { parseExpression, parseSelector, type Threshold } from '../../node/report/threshold-syntax.ts';
@@ -30,7 +30,7 @@ import { substituteReportInput } from '../../node/runtime/surviving-report.ts';
 import { encodeDelivery } from '../../node/wire/delivery-codec.ts';
 import { simulate } from '../../tools/bench/report-long/simulated.ts';
 import { scenarioOf } from '../../tools/sim/final-report.ts';
-import { createHandClock } from '../support/hand-clock.ts';
+import { createManualRuntimeClock } from '../support/hand-clock.ts';
 import { framed, MERGE_ALL } from '../support/swarm-windows.ts';
 import { makeWindow } from '../support/windows.ts';
 
@@ -63,7 +63,7 @@ function createFolder(): RunFolder {
 
 function createCollector(init: Partial<CollectorInit> = {}) {
   const state: NodeState = { ...simulated.state, facts: { ...simulated.state.facts, claims: new Map() } };
-  const [clock, runFolder] = [createHandClock(), init.runFolder ?? createFolder()];
+  const [clock, runFolder] = [createManualRuntimeClock(), init.runFolder ?? createFolder()];
   const quiet = { onCounted() {}, note() {}, onAbortWanted() {}, renderSummary: () => '', version: '', uploadMsMax: 0 };
   return {
     state,
@@ -100,7 +100,7 @@ describe('the collector', () => {
     collector.add(alone(raw));
     expect([collector.isReady(), storedCount(runFolder)]).toEqual([false, 0]);
     loaded.mockReturnValue(run);
-    collector.foldWaiting();
+    collector.aggregateWaiting();
     expect([collector.isReady(), storedCount(runFolder)]).toEqual([true, raw.length]);
   });
 
@@ -128,7 +128,7 @@ describe('the collector', () => {
     const { collector, state, runFolder } = createCollector({ refoldWindowsMax });
     collector.add(groups);
     state.facts.claims.set('0.1', new Set(['another']));
-    const { summary } = (await collector.judge(request)).report;
+    const { summary } = (await collector.evaluateRun(request)).report;
     expect(summary.verdict.reasons.some(({ code }) => code === 'merged-claim-lost')).toBe(isTainted);
     expect(summary.integrity.discardedWindows > 0).toBe(refoldWindowsMax > raw.length);
     const rebuilt = await rebuildReport(runFolder.path);
@@ -138,12 +138,12 @@ describe('the collector', () => {
 
 it('merges only the windows of load nodes in the roster, under uncontested claims', () => {
   const { state } = createCollector();
-  const [[claimId, holder] = ['', '']] = state.fold?.holders ?? [];
-  const { placeOf, isSettled } = mergeRulesOf(state);
-  expect([...state.chain.roster.values()].map(({ node }) => placeOf(node) !== null)).toEqual(
+  const [[claimId, holder] = ['', '']] = state.assignmentState?.holders ?? [];
+  const { locationOf, isSettled } = mergeRulesOf(state);
+  expect([...state.chain.roster.values()].map(({ node }) => locationOf(node) !== null)).toEqual(
     [...state.chain.roster.values()].map(({ role }) => role === 'load'),
   );
-  expect([placeOf('stranger'), isSettled(claimId, holder)]).toEqual([null, false]);
+  expect([locationOf('stranger'), isSettled(claimId, holder)]).toEqual([null, false]);
   state.facts.claims.set(claimId, new Set([holder]));
   expect([isSettled(claimId, holder), isSettled(claimId, 'another')]).toEqual([true, false]);
   state.facts.claims.get(claimId)?.add('another');
@@ -224,14 +224,14 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     statistics.setRun({ ...run, scenario: { ...run.scenario, timetable } });
     statistics.add(mergeWindows(raw, MERGE_ALL));
     const stretch = { fromMs: lastStartMs - 5000, untilMs: lastStartMs };
-    const { steady } = await new Promise<RecentJudgements>((resolve) => statistics.judgeRecent(stretch, resolve));
-    expect(steady).toEqual({ broken: expect.stringContaining('observed 20'), isSilent: false });
+    const { steady } = await new Promise<RecentEvaluations>((resolve) => statistics.evaluateRecent(stretch, resolve));
+    expect(steady).toEqual({ violation: expect.stringContaining('observed 20'), hasNoSamples: false });
   });
 
   it('writes a report whose HTML page is the same without the windows', async () => {
     const { statistics, runFolder, judged, onFault } = startStatistics(entryPaths().statistics);
     statistics.add(mergeWindows(raw, MERGE_ALL));
-    statistics.judge(end);
+    statistics.evaluateRun(end);
     expect(await judged).toMatchObject({ type: 'judged', exit: statistics.report()?.summary.verdict.exit });
     const { summary } = statistics.report()!;
     expect(summary.integrity.windows).toBe(raw.length);
@@ -242,7 +242,7 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
 
     const pathOf = (name: string): string => join(runFolder.path, name);
     const whole = await reportHtmlOf(runFolder.path);
-    copyFileSync(pathOf(RUN_FILES.lentAnalysis), pathOf(RUN_FILES.fetchedAnalysis));
+    copyFileSync(pathOf(RUN_FILES.servedAnalysis), pathOf(RUN_FILES.fetchedAnalysis));
     writeFileSync(pathOf(RUN_FILES.windows), '');
     expect(whole.ok).toBe(true);
     expect(await reportHtmlOf(runFolder.path)).toEqual(whole);
@@ -252,7 +252,7 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
   it("writes a witness's own report of a sealed run, unless that contradicts the coordinator's verdict", async () => {
     const coordinator = startStatistics(undefined);
     coordinator.statistics.add(alone(raw));
-    coordinator.statistics.judge(end);
+    coordinator.statistics.evaluateRun(end);
     await coordinator.judged;
     const { verdict, load } = coordinator.statistics.report()!.summary;
     const stateAs = (role: 'witness' | 'load'): NodeState => ({
@@ -265,9 +265,9 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
 
     const { statistics, runFolder } = startStatistics(undefined);
     statistics.add(alone(raw));
-    await expect(statistics.judgeAlone({ ...input, sealedExit: 'stoppedByOperator' }, async () => [])).rejects.toThrow('verdict');
+    await expect(statistics.evaluateRunAlone({ ...input, sealedExit: 'stoppedByOperator' }, async () => [])).rejects.toThrow('verdict');
     expect(existsSync(join(runFolder.path, RUN_FILES.summary))).toBe(false);
-    await statistics.judgeAlone(input, async () => []);
+    await statistics.evaluateRunAlone(input, async () => []);
     const { summary } = statistics.report()!;
     expect(summary).toMatchObject({ load, verdict: { exit: verdict.exit } });
     expect(summary.integrity.gaps.filter(({ node }) => simulated.state.facts.done.has(node))).toEqual([]);
@@ -282,7 +282,7 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     const bytes = encodeDelivery({ type: 'windows', serial: 1, last: frame.number, isFirstOffer: false, frames });
     statistics.send({ type: 'replica', message: { type: 'view', view: { ...EMPTY_VIEW, coordinator: self, replicas: [self] } } });
     statistics.send({ type: 'replica', message: { type: 'message', from: node, bytes } });
-    statistics.judge(end);
+    statistics.evaluateRun(end);
     await judged;
     const { events, verdict } = statistics.report()!.summary;
     expect(events).toMatchObject([
@@ -296,7 +296,7 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     const path = join(runFolder.path, 'broken.mjs');
     writeFileSync(path, program);
     const { statistics, judged, onFault } = startStatistics(path, runFolder);
-    statistics.judge(end);
+    statistics.evaluateRun(end);
     expect(await judged).toMatchObject({ type: 'judged', exit: 'internalFault' });
     expect(onFault.mock.calls).toMatchObject([[{ message: expect.stringContaining('the statistics thread') }]]);
     expect(await statistics.timeline()).toBeNull();

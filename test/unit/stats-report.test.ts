@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { rebuildReport } from '../../node/commands/parts/rebuild-report.ts';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
 import { summarize } from '../../node/report/summary.ts';
 import { type SummaryFacts, savedFacts } from '../../node/report/summary-facts.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
@@ -27,9 +27,9 @@ const WINDOWS = [
 ];
 
 /** Returns the aggregate and facts that the coordinator would have written. The claim of node-2 lost. */
-function judged() {
+function coordinatorResult() {
   const aggregate = createAggregate({ isWinner: (claimId) => claimId !== '1.0' });
-  for (const { node, window } of WINDOWS) absorb(aggregate, node, window);
+  for (const { node, window } of WINDOWS) addWindowToAggregate(aggregate, node, window);
   return { aggregate, facts: sampleFacts({ t0SwarmMs: 1000, endSwarmMs: 3000, missing: [] }) };
 }
 
@@ -37,7 +37,7 @@ function writeRun(path: string, hasFacts: boolean): void {
   const run = openRunFolder(path);
   for (const { node, window } of WINDOWS) run.appendWindows(node, [{ number: window.number, payload: encodeWindow(window) }]);
   run.appendWindows('node-3', [{ number: 1, payload: new Uint8Array([1, 2, 3]) }]);
-  const { aggregate, facts } = judged();
+  const { aggregate, facts } = coordinatorResult();
   if (hasFacts) run.writeFacts(savedFacts(facts, aggregate));
   run.close();
 }
@@ -47,7 +47,7 @@ describe('report', () => {
     const path = join(folder, 'whole');
     writeRun(path, true);
     const rebuilt = await rebuildReport(path);
-    const { aggregate, facts } = judged();
+    const { aggregate, facts } = coordinatorResult();
     expect(rebuilt.ok && JSON.parse(JSON.stringify(rebuilt.value.summary))).toEqual(
       JSON.parse(JSON.stringify(summarize(aggregate, facts))),
     );
@@ -113,10 +113,10 @@ describe('report', () => {
 });
 
 describe('compare', () => {
-  const { aggregate, facts } = judged();
+  const { aggregate, facts } = coordinatorResult();
   const first = summarize(aggregate, facts);
   const slower = createAggregate({ isWinner: () => true });
-  for (const { node, window } of WINDOWS) absorb(slower, node, window);
+  for (const { node, window } of WINDOWS) addWindowToAggregate(slower, node, window);
   const { total, ...curve } = facts.plannedCurve;
   const second = summarize(slower, { ...facts, plannedCurve: { ...curve, total: total.map((level) => level * 2) } });
   const lines = renderComparison(first, second, { color: false, columns: 100 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { orderText } from '../../node/report/order-words.ts';
+import { scaleCommandText } from '../../node/report/order-words.ts';
 import {
   formatBytes,
   formatClock,
@@ -79,7 +79,7 @@ it('pluralizes counts', () => {
 });
 
 it('formats consecutive scale commands without floating-point noise', () => {
-  expect([0.8 * 0.8, 1.1, 0.7 * 1.1 * (1 / 0.77), 0].map((factor) => orderText({ group: 'v', factor }))).toEqual([
+  expect([0.8 * 0.8, 1.1, 0.7 * 1.1 * (1 / 0.77), 0].map((factor) => scaleCommandText({ group: 'v', factor }))).toEqual([
     'v is scaled x0.64',
     'v is scaled x1.1',
     'v is back to the plan',

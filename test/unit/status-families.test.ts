@@ -65,8 +65,8 @@ function page(view: StatusView, isOpen = false): string {
 
 describe('node and run metrics', () => {
   it('are valid exposition text for any label value', () => {
-    expect(readExposition(page(status)).complaints).toEqual([]);
-    expect(readExposition(page(status, true), true).complaints).toEqual([]);
+    expect(readExposition(page(status)).errors).toEqual([]);
+    expect(readExposition(page(status, true), true).errors).toEqual([]);
     expect(page(status)).toContain('quilt_run_endpoints_planned{node="one",run="r1",group="a\\"b\\\\c\\nd{}"} 6\n');
     expect(page(status)).toContain('quilt_node_events_total{node="one",run="r1",event="bytesIn"} 1234\n');
     expect(page(status)).toContain('quilt_run_nodes{node="one",run="r1",state="lost"} 1\n');

@@ -51,7 +51,7 @@ describe('entries', () => {
     const store = await opened();
     const own = sampleEntries();
     await store.appendOwn(own);
-    await store.keep([byOther(10), byOther(9)]);
+    await store.appendReplicated([byOther(10), byOther(9)]);
     await store.appendOwn([]);
     await closeAll();
     const { entries } = await (await opened()).restore(author.nodeId);
@@ -69,8 +69,8 @@ describe('entries', () => {
 
   it('with an invalid node ID or number are a programming error', async () => {
     const store = await opened();
-    expect(() => store.keep([{ ...byOther(1), author: 'a/b' }])).toThrow(/node ID/);
-    expect(() => store.keep([{ ...byOther(1), seq: 1.5 }])).toThrow(/number/);
+    expect(() => store.appendReplicated([{ ...byOther(1), author: 'a/b' }])).toThrow(/node ID/);
+    expect(() => store.appendReplicated([{ ...byOther(1), seq: 1.5 }])).toThrow(/number/);
   });
 });
 

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { hasRun, isRunning, storedPlace, storedReport, storedTimeline } from '../../node/commands/parts/stored-run.ts';
+import { hasRun, isRunning, storedReport, storedReportFolder, storedTimeline } from '../../node/commands/parts/stored-run.ts';
 
 let folder: string;
 beforeEach(() => {
@@ -45,7 +45,7 @@ it('uses the report of the node with the most data if the run was killed before 
     },
   });
   expect(storedTimeline(folder)).toMatchObject({ ok: true, value: { heat: [] } });
-  expect(storedPlace(folder)).toBe(join(folder, 'nodes', 'two', 'report'));
+  expect(storedReportFolder(folder)).toBe(join(folder, 'nodes', 'two', 'report'));
 });
 
 it("prefers the whole swarm's report to a single node's, wherever they are stored", () => {
@@ -56,7 +56,7 @@ it("prefers the whole swarm's report to a single node's, wherever they are store
   const coordinator = { name: 'two', isCoordinator: true };
   write('nodes/two/report', { ...report('whole', { end: 'completed' }, [coordinator]), 'windows.bin': 'x' });
   expect(storedReport(folder)?.summary.run).toEqual({ scenario: 'whole', end: 'completed' });
-  expect(storedPlace(folder, 'timeline.json')).toBe(join(folder, 'nodes', 'two', 'report'));
+  expect(storedReportFolder(folder, 'timeline.json')).toBe(join(folder, 'nodes', 'two', 'report'));
   write('nodes/two/report', report('lost', { end: 'quorum-lost' }, [coordinator]));
   expect(storedReport(folder)?.summary.run, 'a coordinator that lost quorum').toMatchObject({ scenario: 'cut off' });
 });

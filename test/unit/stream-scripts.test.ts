@@ -4,12 +4,12 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../node/base/errors.ts';
 import { scriptBitsPerSecond } from '../../node/media/packet-script.ts';
-import { audioShape, type StreamOptions, videoShape } from '../../node/media/stream-options.ts';
-import { checkStreamFiles, codecsOf, scriptChoice, scriptsOf, streamPacketsPerSecond } from '../../node/media/stream-scripts.ts';
+import { audioSchema, type StreamOptions, videoSchema } from '../../node/media/stream-options.ts';
+import { checkStreamFiles, codecsOf, createScriptSelector, scriptsOf, streamPacketsPerSecond } from '../../node/media/stream-scripts.ts';
 
 type Written = Exclude<StreamOptions, false>;
-const audio = (options: object): Written => audioShape.parse(options) as Written;
-const video = (options: object): Written => videoShape.parse(options) as Written;
+const audio = (options: object): Written => audioSchema.parse(options) as Written;
+const video = (options: object): Written => videoSchema.parse(options) as Written;
 const noFiles = (path: string): Uint8Array => {
   throw new Error(`unexpected file ${path}`);
 };
@@ -100,7 +100,7 @@ describe('scripts', () => {
 
   it("use the peer's requested packet time where possible", () => {
     const packetOf = (written: Written, codec: string, askedMs: number | null) => {
-      const script = scriptChoice(written, () => wavOf(800))(codec, askedMs);
+      const script = createScriptSelector(written, () => wavOf(800))(codec, askedMs);
       return [script?.codec, script && script.cycleMs / script.packets.length, script?.packets[0]?.payload.length];
     };
     expect(packetOf('audio-80k', 'pcmu', null)).toEqual(['PCMU', 20, 160]);

@@ -2,7 +2,7 @@
 // never expanded as templates.
 
 import { describe, expect, it } from 'vitest';
-import { malformedReference, meetingValues, nameHint, namesIn, putIn, valuesFor } from '../../node/plan/substitute.ts';
+import { malformedReference, meetingValues, nameHint, namesIn, substituteKnown, valuesFor } from '../../node/plan/substitute.ts';
 import { compileTemplate } from '../../node/plan/template.ts';
 import { scenarioOf } from '../support/scenarios.ts';
 
@@ -23,10 +23,10 @@ describe('putIn', () => {
     ['$${vars.n}', '$${vars.n}'],
     ['plain', 'plain'],
   ])('%s', (text, expected) => {
-    expect(putIn(text, known)).toBe(expected);
+    expect(substituteKnown(text, known)).toBe(expected);
   });
   it('escapes references inside a value, so that it renders literally', () => {
-    const put = String(putIn('x ${vars.odd}', known));
+    const put = String(substituteKnown('x ${vars.odd}', known));
     expect(compileTemplate(put).render({ 'meeting.id': 'secret' })).toBe('x ${meeting.id}');
   });
 });
@@ -69,7 +69,7 @@ describe('valuesFor', () => {
     { load: { unit: 'endpoints', arrivals: 'even', segments: [] }, data },
     { variables: { a: '1' }, targets: { api: 'http://h:1' } },
   );
-  const life = { groupIndex: 0, endpointIndex: 1, lifeIndex: 2, meetingIndex: 3, dataRow: 1, startMs: 0, stopMs: 1 };
+  const life = { groupIndex: 0, endpointIndex: 1, sessionIndex: 2, meetingIndex: 3, dataRow: 1, startMs: 0, stopMs: 1 };
 
   it('provides variables, targets, endpoint, group, meeting and data as flat keys', () => {
     expect(valuesFor(life, scenario, { meeting: 3, values: { id: 'm-3' } })).toEqual({

@@ -1,7 +1,7 @@
 // Tests how a node's measurements in a tainted window determine the taint cause of the run.
 
 import { describe, expect, it } from 'vitest';
-import { commonestTaintCause, TAINT_CAUSES, type TaintCause } from '../../node/report/taint-causes.ts';
+import { mostFrequentTaintCause, TAINT_CAUSES, type TaintCause } from '../../node/report/taint-causes.ts';
 import { createHealthMonitor } from '../../node/runtime/health.ts';
 import type { WorkerHealth } from '../../node/worker/protocol.ts';
 
@@ -14,7 +14,7 @@ function causeOf(health: Partial<WorkerHealth>, starts: [number, number] = [0, 0
   monitor.add(0, { ...STALLED, loopDelayMsMax: 1, latenessMsP99: 1 }, started(starts[0]));
   expect(monitor.take(1000).tainted).toEqual([]);
   monitor.add(0, { ...STALLED, ...health }, started(starts[1]));
-  return commonestTaintCause(Object.fromEntries(monitor.take(2000).tainted.map((reason) => [reason, 1])));
+  return mostFrequentTaintCause(Object.fromEntries(monitor.take(2000).tainted.map((reason) => [reason, 1])));
 }
 
 describe('the cause of a tainted window', () => {
@@ -34,6 +34,6 @@ describe('the cause of a tainted window', () => {
 
 it('a run takes the cause of most of its tainted windows', () => {
   const { burst, saturated } = TAINT_CAUSES;
-  expect(commonestTaintCause({ 'worker stalled': 9, [burst.reason]: 1, [saturated.reason]: 8 })).toBe('saturated');
-  expect(commonestTaintCause({ 'worker stalled': 9 })).toBeUndefined();
+  expect(mostFrequentTaintCause({ 'worker stalled': 9, [burst.reason]: 1, [saturated.reason]: 8 })).toBe('saturated');
+  expect(mostFrequentTaintCause({ 'worker stalled': 9 })).toBeUndefined();
 });

@@ -3,33 +3,33 @@
 
 import { afterEach, describe, expect, test } from 'vitest';
 import { dismissParticipant } from '../../tools/target/service.ts';
-import { answered, createLab, type Lab } from '../support/target-sip-lab.ts';
+import { createTargetSipHarness, establishCall, type TargetSipHarness } from '../support/target-sip-lab.ts';
 import { header, sdpText, tagOf, withSdp } from '../support/target-sip-messages.ts';
 
-const labs: Lab[] = [];
+const labs: TargetSipHarness[] = [];
 
 afterEach(() => {
   for (const lab of labs.splice(0)) lab.close();
 });
 
-function lab(...init: Parameters<typeof createLab>): Lab {
-  const made = createLab(...init);
+function lab(...init: Parameters<typeof createTargetSipHarness>): TargetSipHarness {
+  const made = createTargetSipHarness(...init);
   labs.push(made);
   return made;
 }
 
 const offer = withSdp(sdpText());
-const starts = ({ sent }: Lab): string[] => sent.map(({ status, method }) => `${status === 0 ? 'request' : status} ${method}`);
-const sip = ({ service }: Lab) => service.counters.sip;
+const starts = ({ sent }: TargetSipHarness): string[] => sent.map(({ status, method }) => `${status === 0 ? 'request' : status} ${method}`);
+const sip = ({ service }: TargetSipHarness) => service.counters.sip;
 
-function endCalls({ bridge, service, meeting }: Lab): void {
+function endCalls({ bridge, service, meeting }: TargetSipHarness): void {
   for (const call of bridge.calls.values()) dismissParticipant(service, meeting.id, call.seat.participantId!);
 }
 
 describe('within a call', () => {
   test('hold, resume and legacy hold: directions are mirrored, the version increases, and media stops and resumes', async () => {
     const a = lab();
-    const toTag = await answered(a, 'c1', offer);
+    const toTag = await establishCall(a, 'c1', offer);
     const [call] = a.bridge.calls.values();
     const plan = () => call!.lines[0]!.stream!.plan;
     const version = () => /^o=- \d+ (\d+) /m.exec(a.last().body)?.[1];
@@ -62,7 +62,7 @@ describe('within a call', () => {
 
   test('a re-INVITE adds and removes video; an unacceptable offer is rejected and changes nothing', async () => {
     const a = lab();
-    const toTag = await answered(a, 'c1', offer);
+    const toTag = await establishCall(a, 'c1', offer);
     const video = ['m=video 42000 RTP/AVP 97', 'a=rtpmap:97 VP8/90000'];
     await a.request('INVITE', { callId: 'c1', toTag, cseq: 2, ...withSdp(sdpText({ more: video })) });
     expect(a.last().body).toMatch(/m=video 20002 RTP\/AVP 97\r\n/);
@@ -78,7 +78,7 @@ describe('within a call', () => {
 
   test('UPDATE changes media without an ACK and refreshes without a body; an offer while ringing must be retried', async () => {
     const a = lab();
-    const toTag = await answered(a, 'c1', offer);
+    const toTag = await establishCall(a, 'c1', offer);
     await a.request('UPDATE', { callId: 'c1', toTag, cseq: 2, ...withSdp(sdpText({ audio: ['a=sendonly'] })) });
     expect(a.last()).toMatchObject({ status: 200, method: 'UPDATE' });
     expect(a.last().body).toMatch(/^a=recvonly\r$/m);
@@ -99,7 +99,7 @@ describe('within a call', () => {
     await a.request('BYE', { callId: 'c1', toTag: tagOf(a.last(), 'to'), cseq: 2 });
     expect(starts(a)).toEqual(['180 INVITE', '200 BYE', '487 INVITE']);
     const b = lab();
-    const toTag = await answered(b, 'c2', offer);
+    const toTag = await establishCall(b, 'c2', offer);
     endCalls(b);
     await b.request('BYE', { callId: 'c2', toTag, cseq: 2 });
     expect(starts(b).slice(-2)).toEqual(['request BYE', '200 BYE']);
@@ -127,7 +127,7 @@ describe('within a call', () => {
 
   test('session timers: a caller that fails to refresh is disconnected, and one that refreshes is not', async () => {
     const a = lab();
-    const toTag = await answered(a, 'c1', withSdp(sdpText(), 'Supported: timer', 'Session-Expires: 90'));
+    const toTag = await establishCall(a, 'c1', withSdp(sdpText(), 'Supported: timer', 'Session-Expires: 90'));
     expect(a.sent[1]!.text).toMatch(/^Session-Expires: 90;refresher=uac\r$/m);
     expect(a.sent[1]!.text).toMatch(/^Require: timer\r$/m);
     await a.clock.advance(50_000);
@@ -141,7 +141,7 @@ describe('within a call', () => {
 
   test('session timers: with refresher=uas the server sends UPDATE at half the interval, until one fails', async () => {
     const a = lab();
-    await answered(a, 'c1', withSdp(sdpText(), 'Supported: timer', 'Session-Expires: 120;refresher=uas'));
+    await establishCall(a, 'c1', withSdp(sdpText(), 'Supported: timer', 'Session-Expires: 120;refresher=uas'));
     const answerUpdate = (status: string): Promise<void> =>
       a.receive(`SIP/2.0 ${status}\r\n${a.last().text.split('\r\n').slice(1).join('\r\n')}`);
     await a.clock.advance(60_000);

@@ -7,25 +7,25 @@ import { createMediaPorts } from '../../tools/target/calls/media-ports.ts';
 import { createReception, recordPacket, takeReport } from '../../tools/target/calls/reception.ts';
 import { readCompound } from '../../tools/target/calls/rtcp-answer.ts';
 import { TONES } from '../../tools/target/calls/tone.ts';
-import { drawAt, STREAMS } from '../../tools/target/chance.ts';
-import { answered, createLab, createLabNetwork, type Lab } from '../support/target-sip-lab.ts';
+import { drawAt, RANDOM_STREAMS } from '../../tools/target/chance.ts';
+import { createTargetSipHarness, createTargetTestNetwork, establishCall, type TargetSipHarness } from '../support/target-sip-lab.ts';
 import { header, rtp, sdpText, senderReport, withSdp } from '../support/target-sip-messages.ts';
 
-const labs: Lab[] = [];
+const labs: TargetSipHarness[] = [];
 
 afterEach(() => {
   for (const lab of labs.splice(0)) lab.close();
 });
 
-function lab(...init: Parameters<typeof createLab>): Lab {
-  const made = createLab(...init);
+function lab(...init: Parameters<typeof createTargetSipHarness>): TargetSipHarness {
+  const made = createTargetSipHarness(...init);
   labs.push(made);
   return made;
 }
 
 /** Sets up a call from this port. `send` delivers packets to the bridge's port. */
-async function call(a: Lab, port: number, sdp: Parameters<typeof sdpText>[0] = {}) {
-  const toTag = await answered(a, `c${port}`, withSdp(sdpText({ port, ...sdp })));
+async function call(a: TargetSipHarness, port: number, sdp: Parameters<typeof sdpText>[0] = {}) {
+  const toTag = await establishCall(a, `c${port}`, withSdp(sdpText({ port, ...sdp })));
   const ok = a.sent.findLast(
     ({ status, method, headers }) => status === 200 && method === 'INVITE' && headers.get('call-id')?.[0] === `c${port}`,
   )!;
@@ -40,7 +40,7 @@ async function call(a: Lab, port: number, sdp: Parameters<typeof sdpText>[0] = {
   };
 }
 
-const media = ({ service }: Lab) => service.counters.sip.rtp;
+const media = ({ service }: TargetSipHarness) => service.counters.sip.rtp;
 const sequenceOf = (packet: Buffer): number => packet.readUInt16BE(2);
 
 describe('echo', () => {
@@ -67,7 +67,14 @@ describe('echo', () => {
     one.send(senderReport(1, 1, 1));
     await a.request('INVITE', { callId: 'c40000', toTag: one.toTag, cseq: 2, ...withSdp(sdpText({ audio: ['a=inactive'] })) });
     one.send(rtp({ sequence: 1 }));
-    expect(media(a).rejected).toEqual({ stranger: 1, truncated: 4, version: 1, 'payload-type': 1, 'rtcp-port': 1, 'on-hold': 1 });
+    expect(media(a).rejected).toEqual({
+      describeUnknownSender: 1,
+      truncated: 4,
+      version: 1,
+      'payload-type': 1,
+      'rtcp-port': 1,
+      'on-hold': 1,
+    });
     expect(media(a)).toMatchObject({ in: 0, out: 0 });
   });
 
@@ -82,7 +89,7 @@ describe('echo', () => {
     await a.request('BYE', { callId: 'c40000', toTag: one.toTag, cseq: 3 });
     one.send(rtp({ sequence: 3 }));
     expect(one.heard()).toEqual([]);
-    expect(media(a)).toMatchObject({ in: 2, rejected: { stranger: 1 } });
+    expect(media(a)).toMatchObject({ in: 2, rejected: { describeUnknownSender: 1 } });
   });
 });
 
@@ -94,7 +101,7 @@ describe('impairments', () => {
     const fates = { rtpLoss: 0, rtpDuplicate: 0, rtpReorder: 0 };
     let held: number | null = null;
     for (let sequence = 0; sequence < 200; sequence += 1) {
-      const draw = drawAt(3, STREAMS.rtpFate, sequence);
+      const draw = drawAt(3, RANDOM_STREAMS.rtpFate, sequence);
       const before: number | null = held;
       held = null;
       if (draw < 0.2) fates.rtpLoss += 1;
@@ -269,7 +276,7 @@ describe('ports', () => {
     for (const each of [one, two, three, four]) expect(each.heard().map(sequenceOf)).toEqual([each.bridgePort]);
     await a.request('BYE', { callId: 'c40000', toTag: one.toTag, cseq: 2 });
     one.send(rtp({ sequence: 1 }));
-    expect(media(a).rejected).toEqual({ stranger: 1 });
+    expect(media(a).rejected).toEqual({ describeUnknownSender: 1 });
     three.send(rtp({ sequence: 2 }));
     expect(three.heard()).toHaveLength(2);
   });
@@ -284,14 +291,14 @@ describe('ports', () => {
   });
 
   test('another pair is tried if the adjacent port is taken, and none stays open after closing', async () => {
-    const network = createLabNetwork();
+    const network = createTargetTestNetwork();
     await network.open({ host: '127.0.0.1', port: 20_001, onPacket: () => {} });
     const ports = createMediaPorts<string>({ network, host: '127.0.0.1', portsMax: 4, onPacket: () => {} });
-    const [pair, other] = await Promise.all([ports.take('a', null), ports.take('b', null)]);
+    const [pair, other] = await Promise.all([ports.allocate('a', null), ports.allocate('b', null)]);
     expect(pair!.rtp.local.port % 2).toBe(0);
     expect(pair!.rtcp.local.port).toBe(pair!.rtp.local.port + 1);
     expect(other!.rtp.local.port).not.toBe(pair!.rtp.local.port);
-    const late = ports.take('c', null);
+    const late = ports.allocate('c', null);
     ports.close();
     expect(await late).toBeNull();
     expect(network.openPorts()).toEqual([20_001]);

@@ -3,17 +3,17 @@
 
 import { createHash } from 'node:crypto';
 import { afterEach, describe, expect, test } from 'vitest';
-import { createLab, type Lab } from '../support/target-sip-lab.ts';
-import { header, type Received, sdpText, withSdp } from '../support/target-sip-messages.ts';
+import { createTargetSipHarness, type TargetSipHarness } from '../support/target-sip-lab.ts';
+import { header, type ReceivedSipMessage, sdpText, withSdp } from '../support/target-sip-messages.ts';
 
-const labs: Lab[] = [];
+const labs: TargetSipHarness[] = [];
 
 afterEach(() => {
   for (const lab of labs.splice(0)) lab.close();
 });
 
-function lab(...init: Parameters<typeof createLab>): Lab {
-  const made = createLab(...init);
+function lab(...init: Parameters<typeof createTargetSipHarness>): TargetSipHarness {
+  const made = createTargetSipHarness(...init);
   labs.push(made);
   return made;
 }
@@ -28,12 +28,12 @@ interface Registering {
   headers: readonly string[];
 }
 
-async function register(a: Lab, { callId = 'r1', to = ALICE, ...parts }: Registering): Promise<Received> {
+async function register(a: TargetSipHarness, { callId = 'r1', to = ALICE, ...parts }: Registering): Promise<ReceivedSipMessage> {
   await a.request('REGISTER', { uri: REGISTRAR, callId, to, ...parts });
   return a.last();
 }
 
-const contacts = (message: Received): string[] => message.headers.get('contact') ?? [];
+const contacts = (message: ReceivedSipMessage): string[] => message.headers.get('contact') ?? [];
 
 describe('bindings', () => {
   test('added, refreshed, listed, expired, removed', async () => {

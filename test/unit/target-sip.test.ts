@@ -3,26 +3,26 @@
 // dialogs, media and registration.
 
 import { afterEach, describe, expect, test } from 'vitest';
-import { drawAt, STREAMS } from '../../tools/target/chance.ts';
+import { drawAt, RANDOM_STREAMS } from '../../tools/target/chance.ts';
 import { dismissParticipant, endMeeting } from '../../tools/target/service.ts';
-import { answered, createLab, type Lab } from '../support/target-sip-lab.ts';
-import { header, keyPackets, requestText, sdpText, tagOf, withSdp } from '../support/target-sip-messages.ts';
+import { createTargetSipHarness, establishCall, type TargetSipHarness } from '../support/target-sip-lab.ts';
+import { dtmfPackets, header, requestText, sdpText, tagOf, withSdp } from '../support/target-sip-messages.ts';
 
-const labs: Lab[] = [];
+const labs: TargetSipHarness[] = [];
 
 afterEach(() => {
   for (const lab of labs.splice(0)) lab.close();
 });
 
-function lab(...init: Parameters<typeof createLab>): Lab {
-  const made = createLab(...init);
+function lab(...init: Parameters<typeof createTargetSipHarness>): TargetSipHarness {
+  const made = createTargetSipHarness(...init);
   labs.push(made);
   return made;
 }
 
 const offer = withSdp(sdpText());
-const starts = ({ sent }: Lab): string[] => sent.map(({ status, method }) => `${status === 0 ? 'request' : status} ${method}`);
-const sip = ({ service }: Lab) => service.counters.sip;
+const starts = ({ sent }: TargetSipHarness): string[] => sent.map(({ status, method }) => `${status === 0 ? 'request' : status} ${method}`);
+const sip = ({ service }: TargetSipHarness) => service.counters.sip;
 
 describe('a call', () => {
   test('rings, is answered, is confirmed, and ends with the BYE of the caller', async () => {
@@ -51,7 +51,7 @@ describe('a call', () => {
 
   test('the 200 is retransmitted with exponential backoff until its ACK', async () => {
     const a = lab();
-    const toTag = await answered(a, 'c1', offer, false);
+    const toTag = await establishCall(a, 'c1', offer, false);
     const times: number[] = [];
     for (let ms = 0; ms < 12_000; ms += 500) {
       const before = a.sent.length;
@@ -67,7 +67,7 @@ describe('a call', () => {
 
   test('without an ACK it is ended after 32 s with a BYE, which is retransmitted until a response arrives', async () => {
     const a = lab();
-    await answered(a, 'c1', offer, false);
+    await establishCall(a, 'c1', offer, false);
     await a.clock.advance(32_000);
     const bye = a.last();
     expect(bye).toMatchObject({ status: 0, method: 'BYE' });
@@ -110,7 +110,7 @@ describe('a call', () => {
     await a.request('CANCEL', { callId: 'never' });
     expect(starts(a).at(-1)).toBe('481 CANCEL');
     const b = lab();
-    await answered(b, 'c2', offer);
+    await establishCall(b, 'c2', offer);
     await b.request('CANCEL', { callId: 'c2' });
     expect(starts(b).slice(-1)).toEqual(['200 CANCEL']);
     expect(sip(b).calls.active).toBe(1);
@@ -118,7 +118,7 @@ describe('a call', () => {
 
   test('wrong tags get 481, an old CSeq 500, and stray responses are counted; the call continues', async () => {
     const a = lab();
-    const toTag = await answered(a, 'c1', offer);
+    const toTag = await establishCall(a, 'c1', offer);
     await a.request('BYE', { callId: 'c1', toTag, cseq: 2, fromTag: 'stranger' });
     await a.request('BYE', { callId: 'c1', toTag: 'guess', cseq: 3 });
     await a.request('BYE', { callId: 'other', toTag, cseq: 2 });
@@ -147,7 +147,7 @@ describe('a call', () => {
   test('the BYE follows the route set to the remote target', async () => {
     const a = lab();
     const routes = ['Record-Route: <sip:p1.test;lr>, <sip:p2.test;lr>'];
-    await answered(a, 'c1', { ...offer, headers: [...offer.headers!, ...routes] });
+    await establishCall(a, 'c1', { ...offer, headers: [...offer.headers!, ...routes] });
     expect(header(a.last(), 'record-route')).toBe('<sip:p1.test;lr>, <sip:p2.test;lr>');
     endCalls(a);
     expect(a.last().start).toBe('BYE sip:caller@192.0.2.9:5060 SIP/2.0');
@@ -155,13 +155,13 @@ describe('a call', () => {
   });
 });
 
-function endCalls({ bridge, service, meeting }: Lab): void {
+function endCalls({ bridge, service, meeting }: TargetSipHarness): void {
   for (const call of bridge.calls.values()) dismissParticipant(service, meeting.id, call.seat.participantId!);
 }
 
 describe('rejections of an INVITE', () => {
   const sdp = (parts: Parameters<typeof sdpText>[0]) => withSdp(sdpText(parts));
-  const cases: [name: string, status: number, parts: Partial<Parameters<Lab['request']>[1]>, expected?: RegExp][] = [
+  const cases: [name: string, status: number, parts: Partial<Parameters<TargetSipHarness['request']>[1]>, expected?: RegExp][] = [
     ['unknown meeting', 404, { uri: 'sip:nobody@192.0.2.1', ...offer }],
     ['a telephone number', 416, { uri: 'tel:+49301234', ...offer }],
     ['no Contact', 400, { headers: ['Content-Type: application/sdp'], body: sdpText() }],
@@ -191,11 +191,11 @@ describe('rejections of an INVITE', () => {
 
   test('a full meeting gets 486, and a full bridge 503 with Retry-After', async () => {
     const full = lab({ participantsMax: 1 });
-    await answered(full, 'c1', offer);
+    await establishCall(full, 'c1', offer);
     await full.request('INVITE', { callId: 'c2', ...offer });
     expect(full.last().status).toBe(486);
     const busy = lab({ sipCallsMax: 1 });
-    await answered(busy, 'c1', offer);
+    await establishCall(busy, 'c1', offer);
     await busy.request('INVITE', { callId: 'c2', ...offer });
     expect(busy.last().status).toBe(503);
     expect(header(busy.last(), 'retry-after')).toBe('1');
@@ -215,7 +215,7 @@ describe('rejections of an INVITE', () => {
     const a = lab(settings);
     const expected: string[] = [];
     for (let index = 0; index < 60; index += 1) {
-      const draw = drawAt(5, STREAMS.sipFate, index);
+      const draw = drawAt(5, RANDOM_STREAMS.sipFate, index);
       if (draw >= 0.2) expected.push(draw < 0.5 ? '503 OPTIONS' : '200 OPTIONS');
       await a.request('OPTIONS', { callId: `o${index}` });
       // A retransmission makes no new draw, so ignored requests stay ignored.
@@ -232,7 +232,7 @@ describe('rejections of an INVITE', () => {
 });
 
 describe('a PIN', () => {
-  const info = async (a: Lab, toTag: string, digits: string): Promise<void> => {
+  const info = async (a: TargetSipHarness, toTag: string, digits: string): Promise<void> => {
     for (const [index, digit] of [...digits].entries()) {
       const headers = ['Content-Type: application/dtmf-relay'];
       await a.request('INFO', { callId: 'c1', toTag, cseq: 2 + index, headers, body: `Signal=${digit}\r\nDuration=160\r\n` });
@@ -241,7 +241,7 @@ describe('a PIN', () => {
 
   test('by INFO: the caller joins only after the correct PIN', async () => {
     const a = lab({ sipPin: 'required' });
-    const toTag = await answered(a, 'c1', offer);
+    const toTag = await establishCall(a, 'c1', offer);
     expect(a.meeting.participants.size).toBe(0);
     await info(a, toTag, `${a.meeting.passcode}#`);
     expect(a.meeting.participants.size).toBe(1);
@@ -251,10 +251,10 @@ describe('a PIN', () => {
 
   test('by telephone events: each key counts once, however many packets carry it', async () => {
     const a = lab({ sipPin: 'required' });
-    await answered(a, 'c1', offer);
+    await establishCall(a, 'c1', offer);
     const from = a.network.address('127.0.0.1', 40_000);
     for (const [index, digit] of [...a.meeting.passcode, '#'].entries()) {
-      for (const packet of keyPackets(digit, index * 3, index * 4_000)) a.network.deliver(packet, from, 20_000);
+      for (const packet of dtmfPackets(digit, index * 3, index * 4_000)) a.network.deliver(packet, from, 20_000);
     }
     expect(a.meeting.participants.size).toBe(1);
     expect(sip(a).digits).toEqual({ event: 7, info: 0 });
@@ -262,9 +262,9 @@ describe('a PIN', () => {
 
   test('that is wrong or missing ends the call with a BYE that gives the reason', async () => {
     const a = lab({ sipPin: 'required', sipPinMs: 5_000 });
-    await info(a, await answered(a, 'c1', offer), '12#');
+    await info(a, await establishCall(a, 'c1', offer), '12#');
     expect(header(a.last(), 'reason')).toBe('SIP;cause=403;text="wrong PIN"');
-    await answered(a, 'c2', offer);
+    await establishCall(a, 'c2', offer);
     await a.clock.advance(5_000);
     expect(header(a.last(), 'reason')).toBe('SIP;cause=408;text="no PIN in time"');
     expect(sip(a).calls).toMatchObject({ active: 0, ended: { 'wrong-pin': 1, 'no-pin': 1 } });
@@ -273,7 +273,7 @@ describe('a PIN', () => {
 
   test('INFO gets 400 for an invalid digit, 415 for another content type, and 200 if empty', async () => {
     const a = lab();
-    const toTag = await answered(a, 'c1', offer);
+    const toTag = await establishCall(a, 'c1', offer);
     const send = (cseq: number, type: string, body: string): Promise<void> =>
       a.request('INFO', { callId: 'c1', toTag, cseq, headers: type === '' ? [] : [`Content-Type: ${type}`], body });
     await send(2, 'application/dtmf', '5');
@@ -288,7 +288,7 @@ describe('a PIN', () => {
 describe('calls that the target ends', () => {
   test('sipDropAfterMs', async () => {
     const a = lab({ sipDropAfterMs: 3_000 });
-    await answered(a, 'c1', offer);
+    await establishCall(a, 'c1', offer);
     await a.clock.advance(2_999);
     expect(sip(a).calls.active).toBe(1);
     await a.clock.advance(1);
@@ -298,7 +298,7 @@ describe('calls that the target ends', () => {
 
   test('the BYE waits for the ACK (RFC 3261, 15)', async () => {
     const a = lab({ sipDropAfterMs: 10 });
-    const toTag = await answered(a, 'c1', offer, false);
+    const toTag = await establishCall(a, 'c1', offer, false);
     await a.clock.advance(100);
     expect(starts(a)).not.toContain('request BYE');
     await a.request('ACK', { callId: 'c1', toTag });
@@ -307,7 +307,7 @@ describe('calls that the target ends', () => {
 
   test('the participant is removed with the meeting, and only once', async () => {
     const a = lab();
-    const toTag = await answered(a, 'c1', offer);
+    const toTag = await establishCall(a, 'c1', offer);
     expect(endMeeting(a.service, a.meeting.id).ok).toBe(true);
     expect(a.service.counters.participants.active).toBe(0);
     await a.request('BYE', { callId: 'c1', toTag, cseq: 2 });

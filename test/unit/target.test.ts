@@ -1,14 +1,14 @@
 // Tests the pure parts of the target: seeded randomness, the gate, options, meeting state and the room protocol.
 
 import { describe, expect, test } from 'vitest';
-import { drawAt, STREAMS } from '../../tools/target/chance.ts';
+import { drawAt, RANDOM_STREAMS } from '../../tools/target/chance.ts';
 import { isLoopback } from '../../tools/target/control.ts';
 import { beginRequest, createCounters, endRequest, statsOf } from '../../tools/target/counters.ts';
-import { admit, createGate, faultAt } from '../../tools/target/gate.ts';
+import { admitRequest, createGate, faultAt } from '../../tools/target/gate.ts';
 import {
   addParticipant,
   createMeeting,
-  createMeetings,
+  createMeetingStore,
   deleteMeeting,
   listMeetings,
   loginTokenOf,
@@ -24,7 +24,7 @@ const SETTINGS = settingsOf(DEFAULT_OPTIONS);
 describe('random draws', () => {
   test('draws are uniform over each tenth of [0, 1), for many seeds and streams', () => {
     for (const seed of [0, 1, 2, 42, 2 ** 32 - 1]) {
-      for (const stream of Object.values(STREAMS)) {
+      for (const stream of Object.values(RANDOM_STREAMS)) {
         const buckets = new Array<number>(10).fill(0);
         for (let index = 0; index < 10_000; index += 1) buckets[Math.floor(10 * drawAt(seed, stream, index))]! += 1;
         // Each bucket expects 1,000 with a standard deviation of 30, so the tolerance is five standard deviations.
@@ -58,14 +58,14 @@ describe('gate', () => {
   test('requests queue at capacity and are rejected beyond the queue limit, and the served rate matches the capacity', () => {
     const settings = { ...SETTINGS, serviceTimeMs: 0, serviceTimeJitterMs: 0, capacityRps: 100, queueMsMax: 50 };
     const gate = createGate();
-    const burst = Array.from({ length: 8 }, () => admit(gate, settings, 1, 1_000));
+    const burst = Array.from({ length: 8 }, () => admitRequest(gate, settings, 1, 1_000));
     expect(burst.map((decision) => decision.delayMs)).toEqual([0, 10, 20, 30, 40, 50, 0, 0]);
-    expect(burst.map((decision) => decision.fate)).toEqual([...new Array(6).fill('serve'), 'over_capacity', 'over_capacity']);
+    expect(burst.map((decision) => decision.disposition)).toEqual([...new Array(6).fill('serve'), 'over_capacity', 'over_capacity']);
     expect(burst[6]!.retryAfterSeconds).toBe(1);
 
     let served = 0;
     for (let offeredMs = 2_000; offeredMs < 12_000; offeredMs += 5) {
-      if (admit(gate, settings, 1, offeredMs).fate === 'serve') served += 1;
+      if (admitRequest(gate, settings, 1, offeredMs).disposition === 'serve') served += 1;
     }
     expect(served).toBeGreaterThanOrEqual(1_000);
     expect(served).toBeLessThanOrEqual(1_006);
@@ -74,7 +74,7 @@ describe('gate', () => {
   test('service time stays within its jitter and its mean is the setting', () => {
     const settings = { ...SETTINGS, serviceTimeMs: 10, serviceTimeJitterMs: 4 };
     const gate = createGate();
-    const delays = Array.from({ length: 4_000 }, () => admit(gate, settings, 3, 0).delayMs);
+    const delays = Array.from({ length: 4_000 }, () => admitRequest(gate, settings, 3, 0).delayMs);
     expect(Math.min(...delays)).toBeGreaterThanOrEqual(6);
     expect(Math.max(...delays)).toBeLessThan(14);
     expect(delays.reduce((sum, delay) => sum + delay, 0) / delays.length).toBeCloseTo(10, 0);
@@ -108,7 +108,7 @@ describe('meetings', () => {
   const options = { ...DEFAULT_OPTIONS, meetingsMax: 2, participantsMax: 2, participantsTotalMax: 3 };
 
   test('limits on meetings and participants are enforced, and leaving frees capacity', () => {
-    const state = createMeetings();
+    const state = createMeetingStore();
     const first = createMeeting(state, options, 'a', '1');
     const second = createMeeting(state, options, 'b', '2');
     if (!first.ok || !second.ok) throw new Error('expected two meetings');
@@ -131,7 +131,7 @@ describe('meetings', () => {
   });
 
   test('a token admits its participant to its meeting only', () => {
-    const state = createMeetings();
+    const state = createMeetingStore();
     const first = createMeeting(state, options, 'a', '1');
     const second = createMeeting(state, options, 'b', '1');
     if (!first.ok || !second.ok) throw new Error('expected two meetings');

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
 import { BUILTIN_METRICS } from '../../node/report/builtin-metrics.ts';
 import type { MetricDeclaration, Series } from '../../node/report/stats-types.ts';
 import { abortingThreshold, evaluateSettled, evaluateThresholds } from '../../node/report/threshold-eval.ts';
@@ -24,7 +24,7 @@ function threshold(selectorText: string, expressionText: string, more: Partial<T
 function aggregateOfTwo() {
   const aggregate = createAggregate({ isWinner: () => true });
   const durations = Array.from({ length: 100 }, (_, index) => index + 1);
-  absorb(
+  addWindowToAggregate(
     aggregate,
     'a',
     makeWindow({
@@ -40,7 +40,7 @@ function aggregateOfTwo() {
       ],
     }),
   );
-  absorb(
+  addWindowToAggregate(
     aggregate,
     'b',
     makeWindow({ number: 1, durations: { viewers: durations.slice(50) }, gauge: 4, load: [{ owned: 7, active: 6, started: 7 }] }),
@@ -116,7 +116,7 @@ it('computes the peak of concurrent endpoints, and ignores seconds without load'
         data: { kind: 'gauge', last: level, min: level, max: number === 3 ? 50 : level },
       }));
       const window = makeWindow({ number, startMs: number * 1000 + phaseMs, load: [{ owned: level, active: level }] });
-      absorb(aggregate, node, { ...window, series: highest });
+      addWindowToAggregate(aggregate, node, { ...window, series: highest });
     }
   }
   const wanted = ['max==100', 'min==10', 'value==0'].flatMap((expression) => [

@@ -1,7 +1,13 @@
 // Table-driven tests of the threshold syntax: parse results and error messages.
 
 import { describe, expect, it } from 'vitest';
-import { checkExpression, emptyPromise, holds, parseExpression, parseSelector } from '../../node/report/threshold-syntax.ts';
+import {
+  checkExpression,
+  parseExpression,
+  parseSelector,
+  satisfiesThreshold,
+  trivialThresholdWarning,
+} from '../../node/report/threshold-syntax.ts';
 
 describe('selectors', () => {
   it.each([
@@ -110,7 +116,7 @@ describe('limits that always pass', () => {
     ['value<=1', 'gauge', null],
   ] as const)('%s of a %s', (text, kind, said) => {
     const expression = parseExpression(text);
-    expect(expression.ok && emptyPromise({ kind }, expression.value)).toBe(said);
+    expect(expression.ok && trivialThresholdWarning({ kind }, expression.value)).toBe(said);
   });
 });
 
@@ -123,6 +129,6 @@ describe('comparison', () => {
     ['==', [false, true, false]],
     ['!=', [true, false, true]],
   ] as const)('%s', (operator, expected) => {
-    expect([1, 2, 3].map((observed) => holds(operator, observed, 2))).toEqual(expected);
+    expect([1, 2, 3].map((observed) => satisfiesThreshold(operator, observed, 2))).toEqual(expected);
   });
 });

@@ -2,7 +2,7 @@
 // false drop.
 
 import { expect, it } from 'vitest';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
 import { completeUntilMs, timelineReport } from '../../node/report/timeline-report.ts';
 import { makeWindow } from '../support/windows.ts';
 
@@ -10,7 +10,7 @@ function aggregateOf(lastS: Readonly<Record<string, number>>) {
   const aggregate = createAggregate({ isWinner: () => true });
   for (const [node, last] of Object.entries(lastS))
     for (let second = 0; second <= last; second++)
-      absorb(
+      addWindowToAggregate(
         aggregate,
         node,
         makeWindow({

@@ -3,8 +3,8 @@
 
 import { describe, expect, it } from 'vitest';
 import { plannedFromCurve } from '../../node/plan/planned.ts';
-import { type Aggregate, absorb, createAggregate } from '../../node/report/aggregate.ts';
-import { createHistogram, record, valueAtPercentile } from '../../node/report/histogram.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
+import { createHistogram, recordInHistogram, valueAtPercentile } from '../../node/report/histogram.ts';
 import { HEAT_BOUNDS_MS, heatColumns, timelineReport } from '../../node/report/timeline-report.ts';
 import { makeWindow } from '../support/windows.ts';
 
@@ -21,7 +21,11 @@ function aggregateOf(pointsMax?: number): Aggregate {
     const errors = second === 1 ? [error('timeout', 2), error('reset', 1, 'callers')] : second === 2 ? [error('timeout', 4)] : [];
     const load = ['viewers', 'callers'].map((group) => ({ group, owned: 10, active: 8 }));
     const durations = { viewers: fast, ...(second === 3 ? {} : { callers: slow }) };
-    absorb(aggregate, 'a', makeWindow({ number: second + 1, startMs: second * 1000, durations, errors, load, checks: [true, false] }));
+    addWindowToAggregate(
+      aggregate,
+      'a',
+      makeWindow({ number: second + 1, startMs: second * 1000, durations, errors, load, checks: [true, false] }),
+    );
   }
   return aggregate;
 }
@@ -46,7 +50,7 @@ describe('the timeline', () => {
 
   it('computes overall percentiles from all samples, not from group percentiles', () => {
     const all = createHistogram();
-    for (const value of [...fast, ...slow]) record(all, value);
+    for (const value of [...fast, ...slow]) recordInHistogram(all, value);
     const { overall = [], metrics } = timelineReport(aggregateOf(), 0);
     const [one] = overall;
     expect(overall.map(({ metric, group }) => [metric, group])).toEqual([[METRIC, '*']]);
@@ -75,7 +79,7 @@ describe('the timeline', () => {
   it('merges causes beyond the limit without losing counts', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     const errors = Array.from({ length: 200 }, (_, index) => error(`cause-${index}`, 1));
-    absorb(aggregate, 'a', makeWindow({ number: 1, startMs: 0, errors }));
+    addWindowToAggregate(aggregate, 'a', makeWindow({ number: 1, startMs: 0, errors }));
     const { causes = [] } = timelineReport(aggregate, 0);
     expect(causes.length).toBeLessThanOrEqual(61);
     expect(causes.reduce((sum, { perS }) => sum + (perS[0] ?? 0), 0)).toBe(200);

@@ -2,13 +2,13 @@
 
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '../../node/plan/plan.ts';
-import { peakOf } from '../../node/plan/shape.ts';
+import { curvePeak } from '../../node/plan/shape.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry.ts';
 import { NO_FILES } from '../../scenarios/endpoint-kind.ts';
 import { parseScenario } from '../../scenarios/parse.ts';
 import { renderProblems } from '../../scenarios/problems.ts';
 import { isAddress, quickRun, quickScenario } from '../../scenarios/quick.ts';
-import { type Total, writeTotal } from '../../scenarios/total.ts';
+import { type LoadTotal, writeTotal } from '../../scenarios/total.ts';
 
 const endpointTypes = [...(await loadEndpointTypes()).values()];
 const parse = (text: string) => parseScenario(text, 'x.yaml', { endpointTypes, files: NO_FILES });
@@ -24,8 +24,8 @@ groups:
   few: ${group('{ endpoints: 10, shape: [{ ramp: 100%, over: 10s }, { hold: 10s }] }')}
   many: ${group('{ endpoints: 23, shape: [{ step: 100%, for: 40s }] }')}
 `;
-const peaks = (total: Total): number[] =>
-  valid(writeTotal(two, total)).groups.map(({ load }) => Math.round(peakOf(load.segments) * 1e6) / 1e6);
+const peaks = (total: LoadTotal): number[] =>
+  valid(writeTotal(two, total)).groups.map(({ load }) => Math.round(curvePeak(load.segments) * 1e6) / 1e6);
 
 describe('a total', () => {
   it('is split into whole endpoints in proportion to the groups', () => {
@@ -36,7 +36,7 @@ describe('a total', () => {
 
   it('keeps at least one endpoint in a small group, such as the speaker of a large audience', () => {
     const { groups } = valid(writeTotal(two.replace('endpoints: 23', 'endpoints: 2000'), { endpoints: 20 }));
-    expect(groups.map(({ load }) => Math.round(peakOf(load.segments)))).toEqual([1, 19]);
+    expect(groups.map(({ load }) => Math.round(curvePeak(load.segments)))).toEqual([1, 19]);
   });
 
   it('scales all durations proportionally', () => {

@@ -5,16 +5,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { run } from '../../node/commands/trend.ts';
-import { studentTails } from '../../node/report/student.ts';
+import { twoTailedPValue } from '../../node/report/student.ts';
 import { summarize } from '../../node/report/summary.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import type { Trend } from '../../node/report/trend/types.ts';
 import { sampleAggregate, sampleFacts } from '../support/sample-run.ts';
 
 const SAMPLE = summarize(sampleAggregate(), sampleFacts());
-const CALM = [100, 102, 99, 101, 98, 100, 101, 99];
+const STABLE = [100, 102, 99, 101, 98, 100, 101, 99];
 const SLOW = [130, 132, 128];
-const CREEPING = [...CALM, ...CALM, ...CALM].map((p95, build) => p95 + build);
+const DRIFTING = [...STABLE, ...STABLE, ...STABLE].map((p95, build) => p95 + build);
 
 function history(p95s: readonly number[], changes: Record<number, (summary: Summary) => unknown> = {}): string {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-trend-'));
@@ -34,17 +34,17 @@ function history(p95s: readonly number[], changes: Record<number, (summary: Summ
 }
 
 async function trend(...argv: string[]) {
-  const said: string[] = [];
+  const output: string[] = [];
   // Use spies instead of a module mock. Test files in this project share a module cache, so a mock would depend on load
   // order.
   const spies = [process.stdout, process.stderr].map((stream) =>
-    vi.spyOn(stream, 'write').mockImplementation((text) => said.push(String(text)) > 0),
+    vi.spyOn(stream, 'write').mockImplementation((text) => output.push(String(text)) > 0),
   );
   const code = await run(argv).finally(() => {
     for (const spy of spies) spy.mockRestore();
   });
   process.exitCode = undefined;
-  return { code, text: said.join('').trimEnd() };
+  return { code, text: output.join('').trimEnd() };
 }
 
 it.each([
@@ -53,33 +53,33 @@ it.each([
   [2.571, 5],
   [2.042, 30],
 ])('t = %f with %i degrees of freedom matches the tabulated p = 0.05', (t, freedom) => {
-  expect(studentTails(t, freedom)).toBeCloseTo(0.05, 3);
+  expect(twoTailedPValue(t, freedom)).toBeCloseTo(0.05, 3);
 });
 
 it.each([
-  [[...CALM, ...SLOW], 99, 'shop, 11 runs: worse since build=8: GET /<cart> p95 +30'],
-  [[...CALM, ...SLOW, 130], 0, 'worse since build=8'],
-  [[...CALM, 130], 99, 'one run so far'],
-  [[...CALM, 300, 100], 0, 'no step found'],
-  [[...CALM, 750, 225], 99, 'worse since build=8'],
-  [[...CALM, 30, 225], 99, 'worse since build=9'],
-  [[...CALM, 130, 131, 100], 0, 'no regression remains'],
-  [[...SLOW, ...CALM], 0, 'no regression remains'],
-  [[...CALM, 140, ...CALM, 150, 100, 101, 145], 0, 'no step found'],
+  [[...STABLE, ...SLOW], 99, 'shop, 11 runs: worse since build=8: GET /<cart> p95 +30'],
+  [[...STABLE, ...SLOW, 130], 0, 'worse since build=8'],
+  [[...STABLE, 130], 99, 'one run so far'],
+  [[...STABLE, 300, 100], 0, 'no step found'],
+  [[...STABLE, 750, 225], 99, 'worse since build=8'],
+  [[...STABLE, 30, 225], 99, 'worse since build=9'],
+  [[...STABLE, 130, 131, 100], 0, 'no regression remains'],
+  [[...SLOW, ...STABLE], 0, 'no regression remains'],
+  [[...STABLE, 140, ...STABLE, 150, 100, 101, 145], 0, 'no step found'],
   [[100, 130, 100, 101, 1000], 99, 'worse since build=4'],
-  [CREEPING, 99, '24 runs: gradually worse from about build=0 to build=23: GET /<cart> p95 +2'],
-  [CREEPING.toReversed(), 0, 'no step found'],
-  [[...CREEPING, 200], 99, 'one run so far); gradually worse'],
-  [[...CREEPING, 100], 0, 'no regression remains'],
-  [[...CREEPING, ...[...CALM, ...CALM].map((p95) => p95 + 23)], 0, 'gradually worse'],
-  [[...CALM, ...CALM, ...[...CALM, ...CALM].map((p95) => p95 + 20)], 0, 'runs: worse since build=16'],
+  [DRIFTING, 99, '24 runs: gradually worse from about build=0 to build=23: GET /<cart> p95 +2'],
+  [DRIFTING.toReversed(), 0, 'no step found'],
+  [[...DRIFTING, 200], 99, 'one run so far); gradually worse'],
+  [[...DRIFTING, 100], 0, 'no regression remains'],
+  [[...DRIFTING, ...[...STABLE, ...STABLE].map((p95) => p95 + 23)], 0, 'gradually worse'],
+  [[...STABLE, ...STABLE, ...[...STABLE, ...STABLE].map((p95) => p95 + 20)], 0, 'runs: worse since build=16'],
   [[100, 100, 900], 0, 'comparable runs are needed'],
 ])('%j exits %i: %s', async (p95s, code, words) => {
   expect(await trend(history(p95s), '--line', '--fail-within', '3')).toEqual({ code, text: expect.stringContaining(words) });
 });
 
 it('fails only on request, and escapes names in its page', async () => {
-  const folder = history([...CALM, ...SLOW]);
+  const folder = history([...STABLE, ...SLOW]);
   const page = join(folder, 'trend.html');
   expect(await trend(folder, '--out', `html=${page}`)).toEqual({ code: 0, text: expect.stringContaining('build=8, after build=7') });
   expect(readFileSync(page, 'utf8')).toMatch(/GET \/&[#\w]+;cart/);
@@ -87,7 +87,7 @@ it('fails only on request, and escapes names in its page', async () => {
 });
 
 it('excludes and lists runs that cannot be compared', async () => {
-  const folder = history([900, ...CALM, 900, 900, 900], {
+  const folder = history([900, ...STABLE, 900, 900, 900], {
     0: (summary) => ({ ...summary, load: { ...summary.load, groups: [] } }),
     9: (summary) => ({ ...summary, categories: [{}] }),
     10: (summary) => ({ ...summary, run: { ...summary.run, end: 'stopped' } }),
@@ -104,20 +104,20 @@ it.each([
   [8, 99, '+25 points (+10.2 points to +39.8 points)'],
   [32, 99, 'to +100 points)'],
 ])('%i failures out of 32, after runs with none, exits %i', async (failed, code, words) => {
-  const folder = history(CALM, {
+  const folder = history(STABLE, {
     7: (summary) => ({ ...summary, requests: { rows: [{ ...summary.requests?.rows[0], count: 32, failed }] } }),
   });
   expect(await trend(folder, '--fail-within', '3')).toEqual({ code, text: expect.stringContaining(words) });
 });
 
 it('excludes a capacity search from the series', async () => {
-  const folder = history(CALM, { 7: (summary) => ({ ...summary, run: { ...summary.run, end: 'stopped' } }) });
+  const folder = history(STABLE, { 7: (summary) => ({ ...summary, run: { ...summary.run, end: 'stopped' } }) });
   writeFileSync(join(folder, '7', 'size.json'), '{}');
   expect(await trend(folder, '--fail-within', '1')).toEqual({ code: 0, text: expect.stringContaining('a capacity search') });
 });
 
 it('requires --scenario when there are several', async () => {
-  const folder = history(CALM, { 7: (summary) => ({ ...summary, run: { ...summary.run, scenario: 'chat' } }) });
+  const folder = history(STABLE, { 7: (summary) => ({ ...summary, run: { ...summary.run, scenario: 'chat' } }) });
   expect(await trend(folder)).toEqual({ code: 104, text: expect.stringContaining('--scenario: shop, chat') });
   expect((await trend(folder, '--scenario', 'shop', '--tag', 'branch=main')).text).toBe('shop, 7 runs: no step found');
 });
@@ -126,14 +126,14 @@ it.each([
   ['thresholdFailed', 99],
   ['stoppedByOperator', 116],
 ])('does not pass when the newest run ended early as %s', async (exit, code) => {
-  const folder = history([...CALM, 900], {
+  const folder = history([...STABLE, 900], {
     8: (summary) => ({ ...summary, run: { ...summary.run, end: 'stopped' }, verdict: { ...summary.verdict, exit } }),
   });
   expect(await trend(folder, '--fail-within', '1')).toEqual({ code, text: expect.stringContaining('including the newest') });
 });
 
 it('attributes a drift to no single build, in JSON and on the page', async () => {
-  const folder = history(CREEPING);
+  const folder = history(DRIFTING);
   const page = join(folder, 'trend.html');
   const { steps, drifts }: Trend = JSON.parse((await trend(folder, '--json', '--out', `html=${page}`)).text);
   expect({ steps, drifts }).toMatchObject({ steps: [], drifts: [{ fromRun: 0, toRun: 23, isWorse: true, state: 'stands' }] });
@@ -148,7 +148,7 @@ it.each([
   ['started.json', {}, 116],
   ['summary.json', {}, 116],
 ])('a run that left only %s with %j makes the gate exit %i', async (file, content, code) => {
-  const folder = history(CALM);
+  const folder = history(STABLE);
   const killed = join(folder, '2026-03-01T14-05-09-shop');
   mkdirSync(killed);
   writeFileSync(join(killed, file), JSON.stringify(content));

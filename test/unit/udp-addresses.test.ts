@@ -1,7 +1,7 @@
 // Tests the address table over a long run: unreferenced addresses are evicted, and referenced ones keep their identity.
 
 import { expect, it } from 'vitest';
-import { createTidier } from '../../node/artifacts/tidy-memory.ts';
+import { createGcTrigger } from '../../node/artifacts/tidy-memory.ts';
 import { createAddressTable } from '../../node/media/udp-addresses.ts';
 import { until } from '../support/until.ts';
 
@@ -16,7 +16,7 @@ it('a full table reuses the slots of unreferenced addresses', async () => {
   });
   expect(() => table.intern('::1', 1)).toThrow(RangeError);
   await until('the unreferenced addresses are collected', () => {
-    createTidier('major', 0).passed(0);
+    createGcTrigger('major', 0).addGarbage(0);
     return ports.every((port) => table.lookUp('10.0.0.1', port) === -1);
   });
   expect(held.filter((address) => table.intern(address.host, address.port) !== address)).toEqual([]);

@@ -5,10 +5,10 @@ import { lchownSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import type { Host } from '../../node/faults/fault.ts';
+import type { HostProbe } from '../../node/faults/fault.ts';
 import { findProcesses, isInUnit } from '../../node/scout/processes.ts';
 import { undoAll } from '../../node/scout/undo.ts';
-import { whyNotDown } from '../../node/scout/units.ts';
+import { unitStopBlocker } from '../../node/scout/units.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-units-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -21,8 +21,8 @@ it.each([
   ['Transient=yes', 'SIGKILL', 'transient'],
   ['CanStart=no', 'SIGTERM', 'refuse to start'],
 ] as const)('a unit with %s, by %s: %s', async (out, signal, why) => {
-  const host: Host = { ask: async ({ run }) => ({ code: run.includes('idle.service') ? 3 : 0, out, err: '' }) };
-  expect(await whyNotDown('db.service', signal, host)).toEqual(why && expect.stringContaining(why));
+  const host: HostProbe = { query: async ({ run }) => ({ code: run.includes('idle.service') ? 3 : 0, out, err: '' }) };
+  expect(await unitStopBlocker('db.service', signal, host)).toEqual(why && expect.stringContaining(why));
 });
 
 it.each([

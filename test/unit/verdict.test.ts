@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { EXIT, type ExitName } from '../../node/base/errors.ts';
 import type { EndReason } from '../../node/core/messages.ts';
-import { ordersText } from '../../node/report/order-words.ts';
+import { scaleCommandsText } from '../../node/report/order-words.ts';
 import type { ThresholdResult } from '../../node/report/summary-types.ts';
-import { type GroupVerdictFacts, judge, VERDICT_TABLE, type VerdictFacts } from '../../node/report/verdict.ts';
+import { computeVerdict, type GroupVerdictFacts, VERDICT_TABLE, type VerdictFacts } from '../../node/report/verdict.ts';
 
 const group = (changes: Partial<GroupVerdictFacts> = {}): GroupVerdictFacts => ({
   group: 'phones',
@@ -15,7 +15,7 @@ const group = (changes: Partial<GroupVerdictFacts> = {}): GroupVerdictFacts => (
   missing: null,
   unanswered: 0,
   outages: [],
-  trouble: '',
+  errorSummary: '',
   ...changes,
 });
 const groups = (...changes: Partial<GroupVerdictFacts>[]): Pick<VerdictFacts, 'groups'> => ({ groups: changes.map(group) });
@@ -46,7 +46,7 @@ const CLEAN: VerdictFacts = {
   lostSeconds: 0,
   contractBreaks: 0,
   generatorErrors: 0,
-  generatorTrouble: '',
+  generatorErrorSummary: '',
   teardownFailures: 0,
   faultsNotReverted: 0,
   orders: '',
@@ -137,17 +137,17 @@ const ends: readonly [EndReason, ExitName][] = [
 
 describe('the verdict', () => {
   it.each(cases)('%s', (_what, facts, verdict, exit) => {
-    expect(judge({ ...CLEAN, ...facts })).toMatchObject({ verdict, exit, exitCode: EXIT[exit] });
+    expect(computeVerdict({ ...CLEAN, ...facts })).toMatchObject({ verdict, exit, exitCode: EXIT[exit] });
   });
 
   it.each(ends)('a run that ended %s exits with %s and reports why', (end, exit) => {
-    const judged = judge({ ...CLEAN, end, endMessage: 'node-3 said so' });
+    const judged = computeVerdict({ ...CLEAN, end, endMessage: 'node-3 said so' });
     expect(judged).toMatchObject({ verdict: 'fail', exit, exitCode: EXIT[exit] });
     expect(judged.reasons[0]!.message).toContain('node-3 said so');
   });
 
   it('lists every applicable reason, the decisive one first', () => {
-    const judged = judge({ ...CLEAN, ...FAILED, teardownFailures: 1, nodesLost: 1, lostSeconds: 2, taintedShare: 0.01 });
+    const judged = computeVerdict({ ...CLEAN, ...FAILED, teardownFailures: 1, nodesLost: 1, lostSeconds: 2, taintedShare: 0.01 });
     expect(judged.reasons.map(({ code, level }) => `${code} ${level}`)).toEqual([
       'threshold-failed fail',
       'teardown-failed fail',
@@ -155,14 +155,14 @@ describe('the verdict', () => {
       'seconds-lost note',
       'some-tainted note',
     ]);
-    expect(judge(CLEAN).reasons).toEqual([]);
-    expect(judge({ ...CLEAN, ...missing(0.123) }).reasons).toMatchObject([
+    expect(computeVerdict(CLEAN).reasons).toEqual([]);
+    expect(computeVerdict({ ...CLEAN, ...missing(0.123) }).reasons).toMatchObject([
       { code: 'load-missing', message: 'no node ran 12.3 % of the planned load of phones (up to 24 endpoints, 9 seconds)' },
     ]);
   });
 
   it('is tainted when a claim lost after its windows were merged', () => {
-    const judged = judge({ ...CLEAN, hasInseparableClaims: true });
+    const judged = computeVerdict({ ...CLEAN, hasInseparableClaims: true });
     expect(judged).toMatchObject({
       verdict: 'tainted',
       reasons: [{ code: 'merged-claim-lost', message: expect.stringContaining('the same shard') }],
@@ -170,57 +170,57 @@ describe('the verdict', () => {
   });
 
   it('names the measured cause of a taint, and a lost node as the cause of missing load', () => {
-    expect(judge({ ...CLEAN, taintedShare: 0.2, taintCause: 'other-programs' }).reasons).toMatchObject([
+    expect(computeVerdict({ ...CLEAN, taintedShare: 0.2, taintCause: 'other-programs' }).reasons).toMatchObject([
       { code: 'tainted', cause: 'other-programs', message: expect.stringMatching(/20.* of the seconds with load: other programs used/) },
     ]);
     const lost = { ...CLEAN, ...missing(0.123), nodesLost: 1, nodesLostUnderLoad: 1, taintCause: 'burst' } as const;
-    expect(judge(lost).reasons[0]).toMatchObject({ code: 'load-missing', cause: 'node-lost' });
+    expect(computeVerdict(lost).reasons[0]).toMatchObject({ code: 'load-missing', cause: 'node-lost' });
   });
 
   it('reports the start and duration of an outage', () => {
-    const told = (toMs: number | null) =>
-      judge({ ...CLEAN, ...groups({ outages: [{ fromMs: 5000, toMs, failures: 1234 }] }) }).reasons.map(({ message }) => message);
-    expect(told(null)).toEqual(['the target stopped serving group phones after 5 s (1,234 failed)']);
-    expect(told(9000)).toEqual(['temporary outage: group phones from 5 s to 9 s']);
+    const messagesOf = (toMs: number | null) =>
+      computeVerdict({ ...CLEAN, ...groups({ outages: [{ fromMs: 5000, toMs, failures: 1234 }] }) }).reasons.map(({ message }) => message);
+    expect(messagesOf(null)).toEqual(['the target stopped serving group phones after 5 s (1,234 failed)']);
+    expect(messagesOf(9000)).toEqual(['temporary outage: group phones from 5 s to 9 s']);
   });
 
   it('reports the number of endpoints that failed to join, not of those that joined', () => {
-    const trouble = 'connection refused at 127.0.0.1:8099, 80 of 80 errors';
-    expect(judge({ ...CLEAN, ...groups({ livesFailed: 250, trouble }) }).reasons[0]?.message).toBe(
-      `group phones: 250 of 1,000 endpoints failed to join or were disconnected: ${trouble}`,
+    const errorSummary = 'connection refused at 127.0.0.1:8099, 80 of 80 errors';
+    expect(computeVerdict({ ...CLEAN, ...groups({ livesFailed: 250, errorSummary }) }).reasons[0]?.message).toBe(
+      `group phones: 250 of 1,000 endpoints failed to join or were disconnected: ${errorSummary}`,
     );
   });
 
   it('does not mention joining for HTTP endpoints', () => {
-    expect(judge({ ...CLEAN, ...groups({ type: 'http', livesFailed: 250, trouble: 'status 422' }) }).reasons[0]?.message).toBe(
-      'group phones: 250 of 1,000 endpoints had no successful request: status 422',
-    );
+    expect(
+      computeVerdict({ ...CLEAN, ...groups({ type: 'http', livesFailed: 250, errorSummary: 'status 422' }) }).reasons[0]?.message,
+    ).toBe('group phones: 250 of 1,000 endpoints had no successful request: status 422');
   });
 
   it('reports the load missing after a tolerated loss once', () => {
     const onNodeLoss = { kind: 'tolerate', percent: 15 } as const;
-    const told = (changes: Partial<GroupVerdictFacts>): string[] =>
-      judge({ ...CLEAN, onNodeLoss, ...groups({ livesStarted: 850, ...changes }) }).reasons.map(({ message }) => message);
-    expect(told({})).toEqual(['only 85.0 % of the planned endpoints of phones were started, which the loss policy tolerates']);
-    expect(told({ missing: { share: 0.15, seconds: 9, endpoints: 24 } })).toHaveLength(1);
+    const messagesOf = (changes: Partial<GroupVerdictFacts>): string[] =>
+      computeVerdict({ ...CLEAN, onNodeLoss, ...groups({ livesStarted: 850, ...changes }) }).reasons.map(({ message }) => message);
+    expect(messagesOf({})).toEqual(['only 85.0 % of the planned endpoints of phones were started, which the loss policy tolerates']);
+    expect(messagesOf({ missing: { share: 0.15, seconds: 9, endpoints: 24 } })).toHaveLength(1);
   });
 
   it('mentions reassignment only if the lost node had load', () => {
-    const told = (nodesLostUnderLoad: number) => judge({ ...CLEAN, nodesLost: 1, nodesLostUnderLoad }).reasons[0]?.message;
-    expect([told(1), told(0)]).toEqual(['1 of 10 nodes was lost and the load was reassigned', '1 of 10 nodes was lost']);
+    const messagesOf = (nodesLostUnderLoad: number) => computeVerdict({ ...CLEAN, nodesLost: 1, nodesLostUnderLoad }).reasons[0]?.message;
+    expect([messagesOf(1), messagesOf(0)]).toEqual(['1 of 10 nodes was lost and the load was reassigned', '1 of 10 nodes was lost']);
   });
 
   it('lists the commands that changed the load before its end', () => {
     const order = (group: string, factor: number, atMs: number) => ({ group, factor, atMs });
     const orders = [order('*', 0, 8_000), order('*', 1, 14_000), order('phones', 0.5, 15_000), order('*', 0, 30_000)];
-    expect(ordersText(orders, 30_000)).toBe(
+    expect(scaleCommandsText(orders, 30_000)).toBe(
       'the load is paused from 8 s, the load is back to the plan from 14 s, phones is scaled x0.5 from 15 s',
     );
-    expect(ordersText(orders, 8_000)).toBe('');
+    expect(scaleCommandsText(orders, 8_000)).toBe('');
   });
 
   it('has a row for every end reason except completed, with notes last and unique codes', () => {
-    const ended = ends.filter(([end]) => judge({ ...CLEAN, end }).exit !== 'pass');
+    const ended = ends.filter(([end]) => computeVerdict({ ...CLEAN, end }).exit !== 'pass');
     expect(ended).toHaveLength(ends.length);
     const levels = VERDICT_TABLE.map(({ level }) => level === 'note');
     expect(levels.indexOf(true)).toBe(levels.lastIndexOf(false) + 1);

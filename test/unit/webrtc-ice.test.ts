@@ -13,10 +13,10 @@ import {
   METHOD,
   type StunMessage,
 } from '../../node/webrtc/link/stun.ts';
-import { TurnedClock } from '../support/turned-clock.ts';
+import { ManualClock } from '../support/turned-clock.ts';
 
 function lab(roles: readonly [boolean, boolean], seed = 1) {
-  const clock = new TurnedClock(0);
+  const clock = new ManualClock(0);
   const rng = createRng(seed);
   const sideOf = (name: string, isControlling: boolean) => {
     const told = { wire: 0, lost: [] as string[], requests: [] as StunMessage[] };
@@ -43,8 +43,8 @@ function lab(roles: readonly [boolean, boolean], seed = 1) {
         if (!isResponse(message)) from.requests.push(message);
         if (rng.float() < wire.loss) return;
         clock.at(clock.nowMs() + delayMs, () => {
-          if (isResponse(message)) agent.takeResponse(message, back(), clock.nowMs());
-          else if (agent.isMeant(message)) agent.takeRequest(message, back(), clock.nowMs());
+          if (isResponse(message)) agent.handleBindingResponse(message, back(), clock.nowMs());
+          else if (agent.isAuthenticated(message)) agent.handleBindingRequest(message, back(), clock.nowMs());
         });
       },
     });
@@ -72,7 +72,7 @@ it.each([
     for (const port of [1, 2, 3]) addWire(port, rng.below(150), 0.2);
     addWire(4, 1, 1);
     start();
-    await clock.turn(10_000);
+    await clock.advance(10_000);
     expect([1, 2, 3], `seed ${seed}`).toContain(one.wire);
     expect([other.wire, other.agent.isControlling], `seed ${seed}`).toEqual([one.wire, !one.agent.isControlling]);
   }
@@ -82,9 +82,9 @@ it('has a path to a lite peer after one round trip, and nominates it', async () 
   const { clock, one, other, addWire } = lab([true, false]);
   addWire(1, 15);
   one.agent.start(other.agent.local);
-  await clock.turn(30);
+  await clock.advance(30);
   expect([one.wire, one.agent.roundTripMs]).toEqual([1, 30]);
-  await clock.turn(3_000);
+  await clock.advance(3_000);
   expect(one.requests.map(({ attributes }) => attributes.has(ATTRIBUTE.useCandidate))).toEqual([false, true]);
 });
 
@@ -96,7 +96,7 @@ it.each([
   addWire(1, 80, loss);
   addWire(2, 1, 0, true);
   start();
-  await clock.turn(1_000);
+  await clock.advance(1_000);
   expect(one.wire).toBe(wire);
 });
 
@@ -104,17 +104,17 @@ it('checks consent about every five seconds, and stops sending 30 seconds after 
   const { clock, one, addWire, start } = lab([true, false]);
   const wire = addWire(1, 5);
   start();
-  await clock.turn(1_000);
+  await clock.advance(1_000);
   one.requests.length = 0;
-  await clock.turn(120_000);
+  await clock.advance(120_000);
   expect(Math.abs(one.requests.length - 24)).toBeLessThan(4);
   wire.loss = 1;
-  await clock.turn(23_900);
+  await clock.advance(23_900);
   expect(one.lost).toEqual([]);
-  await clock.turn(6_200);
+  await clock.advance(6_200);
   expect(one.lost).toEqual(['expired']);
   one.requests.length = 0;
-  await clock.turn(60_000);
+  await clock.advance(60_000);
   expect(one).toMatchObject({ lost: ['expired'], requests: [] });
 });
 
@@ -122,7 +122,7 @@ it('keeps consent for half an hour on a path that loses a quarter each way', asy
   const { clock, one, other, addWire, start } = lab([true, false]);
   addWire(1, 5, 0.25);
   start();
-  await clock.turn(1_800_000);
+  await clock.advance(1_800_000);
   expect([one.wire, one.lost, other.lost]).toEqual([1, [], []]);
 });
 
@@ -130,15 +130,15 @@ it('accepts a consent revocation only if it is authenticated', async () => {
   const { clock, one, other, addWire, start } = lab([true, false]);
   const wire = addWire(1, 5);
   start();
-  await clock.turn(1_000);
+  await clock.advance(1_000);
   wire.loss = 1;
-  await clock.turn(6_000);
+  await clock.advance(6_000);
   for (const [key, lost] of [
     ['a guess', []],
     [other.agent.local.password, ['revoked']],
   ] as const) {
     const refusal = encodeStun(METHOD.binding | CLASS.error, one.requests.at(-1)!.id, [errorAttribute(403, 'Forbidden\x1b')], key);
-    one.agent.takeResponse(decodeStun(refusal)!, wire.forth, clock.nowMs());
-    expect([one.lost, one.agent.refusal]).toEqual([lost, '403 Forbidden']);
+    one.agent.handleBindingResponse(decodeStun(refusal)!, wire.forth, clock.nowMs());
+    expect([one.lost, one.agent.lastRejection]).toEqual([lost, '403 Forbidden']);
   }
 });

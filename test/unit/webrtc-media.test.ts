@@ -2,27 +2,27 @@
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
-import { PROFILES } from '../../node/webrtc/profiles.ts';
-import type { Profile, VideoProfile } from '../../node/webrtc/types.ts';
+import { PUBLISH_PROFILES } from '../../node/webrtc/profiles.ts';
+import type { PublishProfile, VideoProfile } from '../../node/webrtc/types.ts';
 import { writePli, writeRemb } from '../../node/wire/rtcp-feedback.ts';
 import { rtpPayloadStart } from '../../node/wire/rtp.ts';
 import { extensionAt, extensionText } from '../../node/wire/rtp-extensions.ts';
-import { createLine } from '../support/webrtc-line.ts';
+import { createSimulatedLink } from '../support/webrtc-line.ts';
 
 const LOST = Number.POSITIVE_INFINITY;
-const camera = (video: Partial<VideoProfile> = {}): Profile => ({
-  ...PROFILES.talker,
-  video: { ...PROFILES['camera-360p'].video, ...video },
+const camera = (video: Partial<VideoProfile> = {}): PublishProfile => ({
+  ...PUBLISH_PROFILES.talker,
+  video: { ...PUBLISH_PROFILES['camera-360p'].video, ...video },
 });
 const typeOf = (packet: Buffer): number => packet[1]! & 0x7f;
 const without = (words: string) => (sdp: string) => sdp.replace(new RegExp(`^.*(${words}).*\r\n`, 'gm'), '');
-const near = (value: number, share: number) =>
-  expect.toSatisfy((seen: number) => Math.abs(seen - value) <= value * share, `about ${value}`);
+const near = (value: number, tolerance: number) =>
+  expect.toSatisfy((seen: number) => Math.abs(seen - value) <= value * tolerance, `about ${value}`);
 
-async function connected(profile: Profile, edit?: (sdp: string) => string) {
-  const line = createLine(profile);
-  await line.connect(edit);
-  return line;
+async function connected(profile: PublishProfile, edit?: (sdp: string) => string) {
+  const link = createSimulatedLink(profile);
+  await link.connect(edit);
+  return link;
 }
 
 describe('a clean link', () => {
@@ -48,7 +48,7 @@ describe('a clean link', () => {
   });
 
   it('carries silence as one packet per 400 ms with its audio level, without reporting loss', async () => {
-    const { viewer, publisher, play, sent } = await connected(PROFILES.talker);
+    const { viewer, publisher, play, sent } = await connected(PUBLISH_PROFILES.talker);
     play(1_000);
     const talked = sent.rtp.splice(0);
     publisher.peer.setTalking(false);
@@ -128,7 +128,7 @@ describe('loss', () => {
   });
 
   it('at the local socket is not attributed to the target', async () => {
-    const { viewer, play, shape } = await connected(PROFILES.audio);
+    const { viewer, play, shape } = await connected(PUBLISH_PROFILES.audio);
     shape.extraMs = (packet) => (packet[3]! % 9 === 0 && ++shape.drops > 0 ? LOST : 0);
     play(5_000);
     expect([viewer.sum('lost audio'), viewer.of('mos')]).toEqual([0, []]);
@@ -142,7 +142,7 @@ describe('the rate', () => {
     // Loss-based control tolerates 10% loss, so it settles above the link rate.
     ['loss reports', without('transport-|remb'), 600_000],
   ])('adapts to falling and rising bandwidth using %s', async (_, edit, settledBps) => {
-    const { viewer, publisher, play, shape } = await connected(PROFILES['camera-720p'], edit);
+    const { viewer, publisher, play, shape } = await connected(PUBLISH_PROFILES['camera-720p'], edit);
     play(5_000);
     shape.rateBps = 600_000;
     play(25_000);
@@ -164,9 +164,9 @@ describe('the rate', () => {
 
 describe('simulcast', () => {
   it('has a RID for each layer, and pauses layers that the server disables or its bitrate limit excludes', async () => {
-    const { publisher, play, sent, shape, nowMs } = createLine(PROFILES['camera-720p-simulcast']);
+    const { publisher, play, sent, shape, nowMs } = createSimulatedLink(PUBLISH_PROFILES['camera-720p-simulcast']);
     const { peer } = publisher;
-    peer.takeAnswer((await peer.offer())!.replaceAll('send', 'recv'));
+    peer.applyAnswer((await peer.offer())!.replaceAll('send', 'recv'));
     peer.secured(nowMs());
     shape.extraMs = () => LOST;
     const ridOf = (packet: Buffer) => extensionText(packet, 0, rtpPayloadStart(packet, 0, packet.length), 10) ?? [];
@@ -178,7 +178,7 @@ describe('simulcast', () => {
     };
     expect(rids()).toBe('qhf');
     for (const [list, flowing] of Object.entries({ 'q;~h;f': 'qf', '~q;~h;~f': '', 'q;h;f': 'qhf' })) {
-      peer.takeAnswer((await peer.offer())!.replaceAll('send', 'recv').replace('q;h;f', list));
+      peer.applyAnswer((await peer.offer())!.replaceAll('send', 'recv').replace('q;h;f', list));
       expect(rids()).toBe(flowing);
     }
     const remb = new Uint8Array(24);
@@ -189,7 +189,7 @@ describe('simulcast', () => {
   });
 
   it('that the server rejects is reported, and the largest layer is sent', async () => {
-    const { publisher, viewer, play } = await connected(PROFILES['camera-720p-simulcast']);
+    const { publisher, viewer, play } = await connected(PUBLISH_PROFILES['camera-720p-simulcast']);
     play(5_000);
     expect([publisher.troubles, viewer.of('frame_height')]).toEqual([['sdp-refused'], [720]]);
   });
@@ -204,7 +204,7 @@ describe('missing media', () => {
   });
 
   it('includes missing receiver feedback, which a publisher reports once', async () => {
-    const { publisher, viewer, play } = await connected(PROFILES.audio, without('transport-'));
+    const { publisher, viewer, play } = await connected(PUBLISH_PROFILES.audio, without('transport-'));
     play(20_000);
     expect(publisher.troubles).toEqual([]);
     viewer.peer.close();
@@ -272,7 +272,7 @@ it('responds to a flood of PLIs with one key frame per 300 ms', async () => {
 });
 
 it('skips the media that a stalled generator missed, and taints the window', async () => {
-  const { play, sent, schedule } = await connected(PROFILES.audio);
+  const { play, sent, schedule } = await connected(PUBLISH_PROFILES.audio);
   play(1_000);
   expect(schedule.takeTaint()).toBeNull();
   sent.rtp.length = 0;
@@ -282,8 +282,8 @@ it('skips the media that a stalled generator missed, and taints the window', asy
 
 describe('an answer', () => {
   async function answered(edit: (sdp: string) => string) {
-    const { publisher, viewer } = createLine(camera());
-    publisher.peer.takeAnswer(edit((await viewer.peer.answer((await publisher.peer.offer())!))!));
+    const { publisher, viewer } = createSimulatedLink(camera());
+    publisher.peer.applyAnswer(edit((await viewer.peer.answer((await publisher.peer.offer())!))!));
     return publisher;
   }
 
@@ -310,7 +310,7 @@ describe('server and network quirks', () => {
   const isVideo = (packet: Buffer): boolean => typeOf(packet) === 96;
 
   it('audio delayed by a second scores badly even without loss', async () => {
-    const { viewer, play, shape, nowMs } = await connected(PROFILES.audio);
+    const { viewer, play, shape, nowMs } = await connected(PUBLISH_PROFILES.audio);
     play(1_000);
     const untilMs = nowMs() + 1_000;
     shape.extraMs = () => Math.max(0, untilMs - nowMs());

@@ -4,9 +4,9 @@
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { writeDependencies } from '../../node/wire/pictures/dependencies.ts';
-import type { Picture, VideoCodec } from '../../node/wire/pictures/types.ts';
+import type { RtcVideoCodec, VideoFrameInfo } from '../../node/wire/pictures/types.ts';
 import { needs } from '../support/parts.ts';
-import { CODECS, HEIGHTS, keyHeightOf, payloadsOf, pictureOf } from '../support/pictures.ts';
+import { CODECS, frameOf, HEIGHTS, keyHeightOf, payloadsOf } from '../support/pictures.ts';
 
 const START_CODE = Buffer.of(0, 0, 0, 1);
 
@@ -30,7 +30,7 @@ function temporalUnit(payloads: Buffer[]): Buffer[] {
   ]);
 }
 
-const readers: Record<VideoCodec, { tag: string; decoder: string; frameOf: (payloads: Buffer[]) => Buffer[] }> = {
+const readers: Record<RtcVideoCodec, { tag: string; decoder: string; frameOf: (payloads: Buffer[]) => Buffer[] }> = {
   VP8: { tag: 'VP80', decoder: 'libvpx', frameOf: (payloads) => payloads.map((payload) => payload.subarray(6)) },
   VP9: {
     tag: 'VP90',
@@ -41,7 +41,7 @@ const readers: Record<VideoCodec, { tag: string; decoder: string; frameOf: (payl
   AV1: { tag: 'AV01', decoder: 'libdav1d', frameOf: temporalUnit },
 };
 
-function ivfOf(codec: VideoCodec, pictures: readonly Picture[]): Buffer {
+function ivfOf(codec: RtcVideoCodec, pictures: readonly VideoFrameInfo[]): Buffer {
   const header = Buffer.alloc(32);
   header.write(`DKIF\0\0\x20\0${readers[codec].tag}\x40\x01\xb4\0\x1e\0\0\0\x01`, 'latin1');
   const frames = pictures.flatMap((picture, number) => {
@@ -54,9 +54,9 @@ function ivfOf(codec: VideoCodec, pictures: readonly Picture[]): Buffer {
 const ffmpeg = needs('ffmpeg');
 
 describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('ffmpeg decodes'), () => {
-  const run = (length: number, step: number, isLayered: boolean): Picture[] =>
-    Array.from({ length }, (_, index) => pictureOf({ sinceKey: index * step, isLayered, bytes: 3_000 - 150 * index }));
-  const sizes = HEIGHTS.flatMap((height) => [0, 1, 2].map((sinceKey) => pictureOf({ height, sinceKey, bytes: sinceKey * 900 })));
+  const run = (length: number, step: number, isLayered: boolean): VideoFrameInfo[] =>
+    Array.from({ length }, (_, index) => frameOf({ sinceKey: index * step, isLayered, bytes: 3_000 - 150 * index }));
+  const sizes = HEIGHTS.flatMap((height) => [0, 1, 2].map((sinceKey) => frameOf({ height, sinceKey, bytes: sinceKey * 900 })));
   const pictures = [...run(1, 1, false), ...run(18, 1, false), ...run(9, 1, true), ...run(5, 2, true), ...run(18, 4, true), ...sizes];
 
   it.each(CODECS)('%s to gray at every size, with and without padding, and with three, two and one temporal layers', (codec) => {
@@ -73,7 +73,7 @@ it.each([
   ['VP8', ['90e092340720', 'b0e0923407a0', '90e092340760', 'b0e092340780']],
   ['VP9', ['af9234100718', 'ed9234500787', 'ed9234300787', 'ed9234500787']],
 ] as const)('%s descriptors carry the picture ID, the layer and TL0PICIDX', (codec, descriptors) => {
-  const pictures = descriptors.map((_, sinceKey) => pictureOf({ sinceKey, isLayered: true, number: 0x19234, baseNumber: 0x107 }));
+  const pictures = descriptors.map((_, sinceKey) => frameOf({ sinceKey, isLayered: true, number: 0x19234, baseNumber: 0x107 }));
   expect(pictures.map((picture) => payloadsOf(codec, picture)[0]!.toString('hex', 0, 6))).toEqual(descriptors);
 });
 
@@ -86,9 +86,7 @@ it.each([
   [4, 0, '810102'],
 ])('L1T3 dependency descriptor of frame %i, packet %i of two', (sinceKey, index, hex) => {
   const into = Buffer.alloc(20);
-  expect(into.toString('hex', 1, writeDependencies(pictureOf({ sinceKey, isLayered: true, number: 0x10102 }), index, 2, into, 1))).toBe(
-    hex,
-  );
+  expect(into.toString('hex', 1, writeDependencies(frameOf({ sinceKey, isLayered: true, number: 0x10102 }), index, 2, into, 1))).toBe(hex);
 });
 
 it.each([

@@ -5,9 +5,9 @@ import { expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
 import { visitMetrics } from '../../node/endpoints/webrtc/metrics.ts';
 import { rowsOf } from '../../node/outputs/rows.ts';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
-import { absorbWindow, createFamilies } from '../../node/report/metric-families.ts';
-import { remarksOf } from '../../node/report/remarks.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
+import { addWindowToFamilies, createFamilies } from '../../node/report/metric-families.ts';
+import { runNotesOf } from '../../node/report/remarks.ts';
 import { summarySchema as summaryShape } from '../../node/report/schemas/summary.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 import type { Series, Window } from '../../node/report/stats-types.ts';
@@ -25,7 +25,7 @@ function windowOf(series: readonly Series[], index = 0): Window {
 
 function reportOf(deltas: readonly Series[][]) {
   const aggregate = createAggregate({ isWinner: () => true });
-  for (const window of deltas.map(windowOf)) absorb(aggregate, 'node', window);
+  for (const window of deltas.map(windowOf)) addWindowToAggregate(aggregate, 'node', window);
   const groups = ['browser', 'webrtc'].map((type) => ({ group: type, type, livesDue: 0, activePeakPlanned: 0 }));
   const summary = summarize(aggregate, sampleFacts({ groups }));
   summaryShape.parse(summary);
@@ -65,7 +65,7 @@ it('reports a pair only when it gets worse, shows it once, and excludes it from 
   expect(text).not.toContain('\u001b');
   const outputsOf = (window: Window) => {
     const families = createFamilies({ declarations: () => new Map() });
-    absorbWindow(families, window);
+    addWindowToFamilies(families, window);
     const source = { id: 'node', name: 'node', vendor: '', region: '' };
     return [families.seriesCount, rowsOf({ source, run: 'run', window, startWallMs: 0, declarations: new Map() }).length];
   };
@@ -93,7 +93,7 @@ it('reports why connections used the fallback', () => {
   statistics.counter('webrtc_connections', { group: 'room' }).add(2);
   statistics.counter('webrtc_fallback', { group: 'room', reason: 'no koffi' }).add(1);
   const { aggregate } = reportOf([statistics.snapshot().series]);
-  const remarks = remarksOf(aggregate, [{ group: 'room', type: 'webrtc' }], [{ type: 'webrtc', metrics: visitMetrics }], []);
+  const remarks = runNotesOf(aggregate, [{ group: 'room', type: 'webrtc' }], [{ type: 'webrtc', metrics: visitMetrics }], []);
   expect(remarks).toEqual([expect.stringMatching(/^50.* fell back to node-datachannel: no koffi \(room\)$/)]);
 });
 
@@ -101,5 +101,5 @@ it('lists the kinds of unexpected H.323 events', () => {
   const statistics = createStatistics();
   statistics.counter('h323_unexpected', { group: 'room', kind: 'video-declined' }).add(2);
   const { aggregate } = reportOf([statistics.snapshot().series]);
-  expect(remarksOf(aggregate, [{ group: 'room', type: 'h323' }], [], [])).toEqual(['h323_unexpected: video-declined 2 (room)']);
+  expect(runNotesOf(aggregate, [{ group: 'room', type: 'h323' }], [], [])).toEqual(['h323_unexpected: video-declined 2 (room)']);
 });

@@ -6,7 +6,7 @@ import { createRng } from '../../node/base/rng.ts';
 import type { EndpointType } from '../../node/endpoints/endpoint.ts';
 import { iceServersIn } from '../../node/endpoints/webrtc/http-fields.ts';
 import { endpointType } from '../../node/endpoints/webrtc/index.ts';
-import { Roster } from '../../node/endpoints/webrtc/roster.ts';
+import { RoomRoster } from '../../node/endpoints/webrtc/roster.ts';
 import { isTurnOf } from '../../node/endpoints/webrtc/turns.ts';
 import { parseScenario } from '../../scenarios/parse.ts';
 import { renderProblems } from '../../scenarios/problems.ts';
@@ -83,7 +83,7 @@ it('gives each turn to one participant, and every participant a turn', () => {
 });
 
 it('keeps its chosen publishers, and replaces one that leaves', () => {
-  const roster = new Roster<string>();
+  const roster = new RoomRoster<string>();
   for (const id of 'abcd') roster.set(id, id);
   const choose = () => roster.choose(2, (id) => id !== 'd', createRng(1));
   const [gone = '', kept] = choose();

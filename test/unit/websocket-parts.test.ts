@@ -2,9 +2,9 @@
 // that held connections need.
 
 import { expect, it } from 'vitest';
-import { heldLines, heldPlan } from '../../node/commands/parts/held-view.ts';
+import { connectionsPlanLines, planConnections } from '../../node/commands/parts/held-view.ts';
 import { endpointType as viewer } from '../../node/endpoints/viewer/index.ts';
-import { optionsShape } from '../../node/endpoints/websocket/options.ts';
+import { optionsSchema } from '../../node/endpoints/websocket/options.ts';
 import { workersToHold } from '../../node/plan/held-connections.ts';
 import { makePlan } from '../../node/plan/plan.ts';
 import type { ValidLoad } from '../../node/plan/scenario-types.ts';
@@ -36,20 +36,20 @@ it('uses one source address for few connections, and skips addresses without fre
   };
   expect(taken(2_000)).toEqual({ usual: 2_000 });
   expect(taken(4_001)).toEqual({ '10.0.0.2': 2_000, '10.0.0.3': 2_000, usual: 1 });
-  sources.noteFull(0);
+  sources.markExhausted(0);
   expect(taken(10)).toEqual({ '10.0.0.2': 10 });
-  sources.noteFull(1);
-  sources.noteFull(2);
+  sources.markExhausted(1);
+  sources.markExhausted(2);
   expect(sources.take()).toBe(-1);
   sources.release(2);
   expect(sources.take()).toBe(2);
-  sources.forgetFull();
+  sources.clearExhausted();
   expect(sources.take()).toBe(0);
   expect(new Set([...loopbackAddresses(4711), ...loopbackAddresses(4712)]).size).toBe(16);
 });
 
 it('rejects padding for a binary message', () => {
-  const options = optionsShape.parse({ url: 'ws://h/', send: { rate: 1, size: 10, base64: 'AA==' } });
+  const options = optionsSchema.parse({ url: 'ws://h/', send: { rate: 1, size: 10, base64: 'AA==' } });
   expect(socketProblems(options)).toMatchObject([{ key: 'send.size' }]);
 });
 
@@ -69,10 +69,10 @@ it('reports the requirements of 100,000 held connections before the run', async 
   };
   const plan = makePlan(scenarioOf({ load, type: 'websocket', connections: { each: 1, areSpread: true }, costMillicores: 0.005 }));
   const owners = plan.shards.map(({ id }) => (id % 2 === 0 ? 'node-1' : null));
-  const held = async (url: string, openFilesMax: number, isHere = true, connections = { each: 1, areSpread: true }) => {
+  const held = async (url: string, openFilesMax: number, isLocal = true, connections = { each: 1, areSpread: true }) => {
     const scenario = scenarioOf({ load, type: 'websocket', connections, costMillicores: 0.005, targets: [url] });
-    const found = await heldPlan({ scenario, plan, owners, isHere, openFilesMax });
-    return found === null ? [] : heldLines(found);
+    const found = await planConnections({ scenario, plan, owners, isLocal, openFilesMax });
+    return found === null ? [] : connectionsPlanLines(found);
   };
   expect(await held('ws://127.0.0.1:80/', 20_000)).toEqual([
     'connections 100,000 held at the peak, by 6 workers per node, 19,600 each (ulimit -n 20000)',

@@ -2,16 +2,16 @@
 
 import { expect, it } from 'vitest';
 import type { WindowFrame } from '../../node/core/messages.ts';
-import { DELIVERY_BOUNDS, EMPTY_VIEW, type WindowsMessage } from '../../node/delivery/messages.ts';
+import { DELIVERY_LIMITS, EMPTY_VIEW, type WindowsMessage } from '../../node/delivery/messages.ts';
 import { createWindowSender } from '../../node/runtime/window-sender.ts';
 import { decodeDelivery } from '../../node/wire/delivery-codec.ts';
-import { createHandClock } from '../support/hand-clock.ts';
+import { createManualRuntimeClock } from '../support/hand-clock.ts';
 
 const VIEW = { ...EMPTY_VIEW, coordinator: 'seed', aggregators: ['voter'], isMerging: true };
 const frameOf = (number: number, bytes = 10): WindowFrame => ({ number, payload: new Uint8Array(bytes) });
 
 function startSender(spool: readonly WindowFrame[], windowLast: number, onFailure: (message: string) => void = expect.fail) {
-  const clock = createHandClock();
+  const clock = createManualRuntimeClock();
   const sent: WindowsMessage[] = [];
   const sender = createWindowSender({
     clock,
@@ -48,7 +48,7 @@ it('entrusts only first offers in a swarm that merges, and signs all other windo
 });
 
 it.each([
-  ['is too large for a message', [frameOf(1, DELIVERY_BOUNDS.windowBytesMax + 1)]],
+  ['is too large for a message', [frameOf(1, DELIVERY_LIMITS.windowBytesMax + 1)]],
   ['is not in the spool', []],
 ])('waits for the next poll when a requested window %s', async (_why, spool) => {
   const { clock, sent, sender } = startSender(spool, 1);

@@ -7,12 +7,12 @@ import type { GeneratorHealth, GroupLoad, Window } from '../../node/report/stats
 import { decodeWindow } from '../../node/report/window-codec.ts';
 import type { EventDraft } from '../../node/runtime/loop.ts';
 import { createWindowCloser } from '../../node/runtime/windows.ts';
-import { createHandClock } from '../support/hand-clock.ts';
+import { createManualRuntimeClock } from '../support/hand-clock.ts';
 
 const HEALTH: GeneratorHealth = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
 
-function lab(spool: () => Promise<void> = async () => {}) {
-  const clock = createHandClock();
+function createFixture(spool: () => Promise<void> = async () => {}) {
+  const clock = createManualRuntimeClock();
   const events: EventDraft[] = [];
   const windows = createWindowCloser({
     clock,
@@ -36,11 +36,11 @@ function delta(active: number, started: number) {
   const load: GroupLoad = { group: 'g', owned: active, active, started, finished: 0, failed: 0, claims: ['1.1'] };
   return { series: [], errors: [], load: [load] };
 }
-const figures = (windows: readonly Window[]) => windows.map(({ load }) => [load[0]?.active ?? null, load[0]?.started ?? null]);
+const loadValues = (windows: readonly Window[]) => windows.map(({ load }) => [load[0]?.active ?? null, load[0]?.started ?? null]);
 
 describe('windows', () => {
   it('close once per second in swarm time, with numbers that continue from the spool', async () => {
-    const { clock, windows, closed } = lab();
+    const { clock, windows, closed } = createFixture();
     const startMs = clock.nowMs();
     windows.start();
     await clock.advance(3500);
@@ -52,7 +52,7 @@ describe('windows', () => {
   });
 
   it('close early at the end of the load, once every worker has sent its delta', async () => {
-    const { clock, windows, closed } = lab();
+    const { clock, windows, closed } = createFixture();
     windows.start();
     for (const worker of [0, 1]) windows.add(worker, delta(1, 1));
     await clock.advance(1300);
@@ -66,7 +66,7 @@ describe('windows', () => {
   });
 
   it('last at least 100 ms when they are closed early', async () => {
-    const { clock, windows, closed } = lab();
+    const { clock, windows, closed } = createFixture();
     windows.start();
     await clock.advance(1010);
     windows.closeEarly();
@@ -75,30 +75,30 @@ describe('windows', () => {
   });
 
   it('sum gauges across workers, but not across deltas of one worker', async () => {
-    const { clock, windows, closed } = lab();
+    const { clock, windows, closed } = createFixture();
     windows.start();
     await clock.advance(500);
     windows.add(0, delta(3, 3));
     windows.add(1, delta(4, 4));
     windows.add(1, delta(5, 1));
     await clock.advance(600);
-    expect(figures(closed())).toEqual([[8, 8]]);
+    expect(loadValues(closed())).toEqual([[8, 8]]);
   });
 
   it('wait briefly for a late worker', async () => {
-    const { clock, windows, closed } = lab();
+    const { clock, windows, closed } = createFixture();
     windows.start();
     await clock.advance(900);
     windows.add(0, delta(7, 7));
     await clock.advance(1300);
     windows.add(0, delta(7, 0));
     await clock.advance(100);
-    expect(figures(closed())).toEqual([
+    expect(loadValues(closed())).toEqual([
       [7, 7],
       [7, 0],
     ]);
     await clock.advance(2500);
-    expect(figures(closed()).slice(2), 'the last level is kept for one window, and is then unknown').toEqual([
+    expect(loadValues(closed()).slice(2), 'the last level is kept for one window, and is then unknown').toEqual([
       [7, 0],
       [null, null],
     ]);
@@ -106,7 +106,7 @@ describe('windows', () => {
   });
 
   it('do not wait for a worker that died', async () => {
-    const { clock, windows, closed } = lab();
+    const { clock, windows, closed } = createFixture();
     windows.start();
     await clock.advance(900);
     windows.add(0, delta(1, 1));
@@ -122,7 +122,7 @@ describe('windows', () => {
 
   it('emit the end of a claim after the window that is being closed', async () => {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const { clock, windows, events } = lab(() => promise);
+    const { clock, windows, events } = createFixture(() => promise);
     const end: EventDraft = { type: 'load-stopped', claims: [], finished: true };
     windows.emitBetweenWindows(end);
     expect(events).toEqual([end]);
@@ -136,7 +136,7 @@ describe('windows', () => {
   });
 
   it('report a spool failure', async () => {
-    const { clock, windows, events } = lab(() => Promise.reject(new Error('no space')));
+    const { clock, windows, events } = createFixture(() => Promise.reject(new Error('no space')));
     windows.start();
     await clock.advance(1000);
     expect(events).toEqual([{ type: 'storage-failed', message: 'window 5: no space' }]);

@@ -7,7 +7,7 @@ import type { WorkerHandlers } from '../../node/runtime/components.ts';
 import type { EventDraft } from '../../node/runtime/loop.ts';
 import { createWorkerPool } from '../../node/runtime/workers.ts';
 import type { FromWorker, ToWorker } from '../../node/worker/protocol.ts';
-import { createHandClock } from '../support/hand-clock.ts';
+import { createManualRuntimeClock } from '../support/hand-clock.ts';
 
 interface FakeWorker {
   readonly sent: ToWorker[];
@@ -16,8 +16,8 @@ interface FakeWorker {
   killed: boolean;
 }
 
-function lab(count: number, connectionsEach = 0) {
-  const clock = createHandClock();
+function createFixture(count: number, connectionsEach = 0) {
+  const clock = createManualRuntimeClock();
   const workers: FakeWorker[] = [];
   const events: EventDraft[] = [];
   const deaths: unknown[] = [];
@@ -55,7 +55,7 @@ function lab(count: number, connectionsEach = 0) {
 
 describe('the worker pool', () => {
   it('starts exactly one worker for each oversized shard', () => {
-    const { pool, workers, load, loadsOf } = lab(1, 500);
+    const { pool, workers, load, loadsOf } = createFixture(1, 500);
     pool.prepare([0, 1].map((shard) => ({ shard, epoch: 1 })));
     for (const worker of workers) worker.say({ type: 'ready' });
     for (const shard of [0, 1]) load(shard);
@@ -63,14 +63,14 @@ describe('the worker pool', () => {
   });
 
   it('emits prepared when all workers are ready or one fails', () => {
-    const good = lab(2);
+    const good = createFixture(2);
     good.pool.prepare([{ shard: 0, epoch: 1 }]);
     good.workers[0]?.say({ type: 'ready' });
     expect(good.events).toEqual([]);
     good.workers[1]?.say({ type: 'ready' });
     expect(good.events).toEqual([{ type: 'prepared', claims: [{ shard: 0, epoch: 1 }], problem: null }]);
 
-    const bad = lab(2);
+    const bad = createFixture(2);
     bad.pool.prepare([{ shard: 0, epoch: 1 }]);
     bad.workers[1]?.say({ type: 'setup-failed', message: 'no python3' });
     expect(bad.events).toMatchObject([{ type: 'prepared', problem: 'no python3' }]);
@@ -80,13 +80,13 @@ describe('the worker pool', () => {
 
   it('fails the preparation immediately when a worker dies at startup, but not when one dies later', () => {
     const claims = [{ shard: 0, epoch: 1 }];
-    const early = lab(2);
+    const early = createFixture(2);
     early.pool.prepare(claims);
     early.workers[1]?.die('libnode.so: not found');
     const problem = 'a worker process exited at startup (signal SIGKILL): libnode.so: not found';
     expect(early.events).toEqual([{ type: 'prepared', claims, problem }]);
 
-    const late = lab(2);
+    const late = createFixture(2);
     late.pool.prepare(claims);
     late.workers[1]?.say({ type: 'ready' });
     late.workers[1]?.die();
@@ -94,12 +94,12 @@ describe('the worker pool', () => {
   });
 
   it('sends the active impairments to a replacement worker', async () => {
-    const { clock, workers, pool, ready } = lab(1);
+    const { clock, workers, pool, ready } = createFixture(1);
     ready();
     const atMs = clock.nowMs();
     for (const [id, forMs] of Object.entries({ over: 100, healed: 9000, lasting: 9000 }))
-      pool.trouble({ id, groups: [], share: 1, what: { up: null, down: null }, seed: 1, atMs, untilMs: atMs + forMs });
-    pool.relieve('healed');
+      pool.injectFault({ id, groups: [], share: 1, what: { up: null, down: null }, seed: 1, atMs, untilMs: atMs + forMs });
+    pool.healFault('healed');
     workers[0]?.die();
     await clock.advance(1000);
     ready();
@@ -107,7 +107,7 @@ describe('the worker pool', () => {
   });
 
   it('spreads claims evenly by cost and shares the restart rate', () => {
-    const { workers, ready, load, loadsOf } = lab(2);
+    const { workers, ready, load, loadsOf } = createFixture(2);
     ready();
     for (const shard of [3, 0, 1]) load(shard);
     expect(workers.map((worker) => loadsOf(worker).reduce((sum, { shard }) => sum + shard.costMillicores, 0))).toEqual([40, 30]);
@@ -115,7 +115,7 @@ describe('the worker pool', () => {
   });
 
   it('starts more workers when they are needed to hold the connections', () => {
-    const { workers, pool, load, loadsOf } = lab(1, 30);
+    const { workers, pool, load, loadsOf } = createFixture(1, 30);
     pool.prepare([0, 1, 2].map((shard) => ({ shard, epoch: 1 })));
     expect(workers).toHaveLength(2);
     for (const worker of workers) worker.say({ type: 'ready' });
@@ -129,7 +129,7 @@ describe('the worker pool', () => {
   });
 
   it('gives a restarted worker the meeting values, grant and claims, starting at the current time', async () => {
-    const { clock, workers, deaths, pool, ready, load, loadsOf } = lab(1);
+    const { clock, workers, deaths, pool, ready, load, loadsOf } = createFixture(1);
     ready();
     pool.grant(77);
     pool.meetings([{ meeting: 3, values: { id: 'x' } }]);
@@ -153,7 +153,7 @@ describe('the worker pool', () => {
   });
 
   it("fails a dead worker's pending operations, and restarts it with backoff", async () => {
-    const { clock, workers, events, pool, ready } = lab(1);
+    const { clock, workers, events, pool, ready } = createFixture(1);
     ready();
     pool.provision({ shard: 2, epoch: 1 }, [1, 2]);
     workers[0]?.die();
@@ -166,7 +166,7 @@ describe('the worker pool', () => {
   });
 
   it('reports stopped claims to the core, including claims that it never had', () => {
-    const { workers, events, pool, ready, load } = lab(1);
+    const { workers, events, pool, ready, load } = createFixture(1);
     ready();
     load(0);
     const stop = { what: 'load', graceMs: 100, reason: 'x' } as const;
@@ -184,7 +184,7 @@ describe('the worker pool', () => {
   });
 
   it('replaces a hung worker, but not one whose messages are queued because the node was paused', async () => {
-    const { clock, workers, ready, load, loadsOf } = lab(1);
+    const { clock, workers, ready, load, loadsOf } = createFixture(1);
     ready();
     load(0);
     clock.jump(60_000);
@@ -197,7 +197,7 @@ describe('the worker pool', () => {
   });
 
   it('kills a worker that does not stop, and reports its load as stopped', async () => {
-    const { clock, workers, events, pool, ready, load } = lab(1);
+    const { clock, workers, events, pool, ready, load } = createFixture(1);
     ready();
     load(0);
     pool.stop({ what: 'load', claims: [{ shard: 0, epoch: 1 }], graceMs: 500, reason: 'lease' });

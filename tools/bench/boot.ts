@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { out } from '../../node/adapters/terminal.ts';
 import { type BenchOptions, type BenchResult, quantile } from '../bench-kit.ts';
 import { baseDebian, missingForBoots } from '../lab/boot/base.ts';
-import { inOwnNetwork } from '../lab/boot/own-network.ts';
+import { inIsolatedNetwork } from '../lab/boot/own-network.ts';
 import type { BootTimes } from './boot/boots.ts';
 
 export const about = 'time from launch until the node has joined, for an instance booted in a container, compared with the boot alone';
@@ -20,8 +20,8 @@ const script = fileURLToPath(new URL('boot/boots.ts', import.meta.url));
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const missing = missingForBoots();
   if (missing !== '') throw new Error(missing);
-  const [program, ...words] = inOwnNetwork([process.execPath, script, baseDebian(), String(quick ? 1 : BOOTS)]);
-  const times = JSON.parse(execFileSync(program, words, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] })) as BootTimes;
+  const [program, ...args] = inIsolatedNetwork([process.execPath, script, baseDebian(), String(quick ? 1 : BOOTS)]);
+  const times = JSON.parse(execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] })) as BootTimes;
   const shown = (all: readonly number[]): string => all.map((each) => each.toFixed(1)).join(', ');
   out(`until the node has joined: ${shown(times.joinedS)} s; until user data is reached: ${shown(times.reachedS)} s`);
   return { figure: quantile(times.joinedS, 0.5), unit: 's', baseline: quantile(times.reachedS, 0.5), reach: REACH_S, better: 'lower' };

@@ -29,14 +29,14 @@ const TURN_BYTES = 16 * 1024;
 const TOKEN = 'benchbenchbenchbench';
 const SCRIPT = fileURLToPath(new URL('../../bootstrap/spread.py', import.meta.url));
 
-interface Line {
+interface LimitedLink {
   readonly port: number;
   sentBytes(): number;
   close(): void;
 }
 
 /** Starts a relay to the seed that sends at most BYTES_PER_S in total. */
-async function limitedLine(seedPort: number): Promise<Line> {
+async function startLimitedLink(seedPort: number): Promise<LimitedLink> {
   const sockets = new Set<Socket>();
   let sent = 0;
   /** When the link is free for the next turn. */
@@ -77,13 +77,13 @@ async function limitedLine(seedPort: number): Promise<Line> {
 
 interface Seed {
   readonly server: BundleServer;
-  readonly line: Line;
+  readonly line: LimitedLink;
 }
 
 async function startSeed(bundle: ProgramBundle, machines: number): Promise<Seed> {
   const server = await serveBundle({ bundle, host: '127.0.0.1', port: 0, token: TOKEN, machines });
   if (!server.ok) throw new Error(JSON.stringify(server.problems));
-  return { server: server.value, line: await limitedLine(server.value.port) };
+  return { server: server.value, line: await startLimitedLink(server.value.port) };
 }
 
 /** Resolves to the time at which the machine had the whole file, and rejects if it failed. */
@@ -93,14 +93,14 @@ function machine({ server, line }: Seed, index: number, path: string, started: C
   const child = spawn('python3', ['-I', '-B', SCRIPT, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
   started.push(child);
   return new Promise((done, failed) => {
-    let said = '';
-    let wholeMs = Number.NaN;
+    let output = '';
+    let completeMs = Number.NaN;
     child.stdout.on('data', (bytes) => {
-      said += bytes;
-      if (Number.isNaN(wholeMs) && said.includes('spread: all')) wholeMs = monotonicNowMs();
+      output += bytes;
+      if (Number.isNaN(completeMs) && output.includes('spread: all')) completeMs = monotonicNowMs();
     });
     child.on('error', failed);
-    child.on('close', (code) => (code === 0 ? done(wholeMs) : failed(new Error(`machine ${index} ended with ${code}: ${said}`))));
+    child.on('close', (code) => (code === 0 ? done(completeMs) : failed(new Error(`machine ${index} ended with ${code}: ${output}`))));
   });
 }
 

@@ -9,7 +9,7 @@ import { out } from '../../node/adapters/terminal.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { startLiveStream } from './hls-density/stream.ts';
-import { withSwarmKit } from './kit/swarm-kit.ts';
+import { withSwarmHarness } from './kit/swarm-kit.ts';
 
 export const about = 'runs that pass when 2,000 HTTP users start at once against nginx';
 
@@ -31,7 +31,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   // The nginx of the HLS benchmark; its playlist serves as a small static file.
   const nginx = await startLiveStream(8);
   try {
-    return await withSwarmKit(async (kit) => {
+    return await withSwarmHarness(async (kit) => {
       const runs = quick ? 3 : 10;
       const file = kit.writeScenario(scenario(nginx.httpPort, quick ? 3 : 15));
       let passed = 0;

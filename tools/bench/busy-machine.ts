@@ -8,14 +8,14 @@ import { join } from 'node:path';
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { startRecordingTarget } from './kit/recording-target.ts';
-import { type Started, type SwarmKit, ticketOf, withSwarmKit } from './kit/swarm-kit.ts';
+import { type HarnessProcess, type SwarmHarness, ticketOf, withSwarmHarness } from './kit/swarm-kit.ts';
 
 export const minutesMax = 90;
 export const about = 'local runs that lose quorum on a tenfold overloaded machine, compared with nodes that vote';
 
 const RUNS = 20;
 /** Number of concurrent swarms. On such a busy machine, a single run takes minutes. */
-const AT_ONCE = 5;
+const CONCURRENCY = 5;
 const NODES = 2;
 const BUSY_PER_CORE = 10;
 const QUORUM_LOST = 112;
@@ -36,10 +36,10 @@ const BUSY = `while (process.ppid === ${process.pid});`;
 const startBusy = (): ChildProcess[] =>
   Array.from({ length: availableParallelism() * BUSY_PER_CORE }, () => spawn(process.execPath, ['-e', BUSY], { stdio: 'ignore' }));
 
-const startRun = (kit: SwarmKit, path: string, name: string): Promise<Started> =>
+const startRun = (kit: SwarmHarness, path: string, name: string): Promise<HarnessProcess> =>
   Promise.resolve(kit.start(['run', path, '--nodes', String(NODES), '--workers', '1', '--run-folder', join(kit.folder, name), '--quiet']));
 
-async function startJoined(kit: SwarmKit, path: string, name: string): Promise<Started> {
+async function startJoined(kit: SwarmHarness, path: string, name: string): Promise<HarnessProcess> {
   const folder = join(kit.folder, name);
   const seed = kit.start([
     'seed',
@@ -59,7 +59,7 @@ async function startJoined(kit: SwarmKit, path: string, name: string): Promise<S
 }
 
 /** Returns the exit code that the summary shows. */
-async function endOf(started: Started): Promise<number> {
+async function endOf(started: HarnessProcess): Promise<number> {
   await started.ended;
   const exit = /exit (\d+)/.exec(started.text())?.[1];
   if (exit === undefined) throw new Error(`a run ended without a summary:\n${started.text().slice(-2000)}`);
@@ -70,16 +70,16 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const target = await startRecordingTarget();
   const lost = { run: 0, joined: 0 };
   try {
-    await withSwarmKit(async (kit) => {
+    await withSwarmHarness(async (kit) => {
       const path = kit.writeScenario(scenario(target.url));
       const busy = startBusy();
       try {
         const roundsOf = async (title: string, start: typeof startRun): Promise<number> => {
           let lostRuns = 0;
-          for (let first = 0; first < RUNS; first += AT_ONCE) {
-            const names = Array.from({ length: AT_ONCE }, (_, index) => `${title}-${first + index}`);
+          for (let first = 0; first < RUNS; first += CONCURRENCY) {
+            const names = Array.from({ length: CONCURRENCY }, (_, index) => `${title}-${first + index}`);
             const ends = await Promise.all(names.map(async (name) => endOf(await start(kit, path, name))));
-            out(`  ${title}, ${first + 1} to ${first + AT_ONCE}: exit codes ${ends.join(', ')}`);
+            out(`  ${title}, ${first + 1} to ${first + CONCURRENCY}: exit codes ${ends.join(', ')}`);
             lostRuns += ends.filter((end) => end === QUORUM_LOST).length;
           }
           return lostRuns;

@@ -9,7 +9,7 @@ import type { Sizing } from '../../node/report/size/types.ts';
 import { quickScenario } from '../../scenarios/quick.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { startTarget } from '../target/target.ts';
-import { withSwarmKit } from './kit/swarm-kit.ts';
+import { withSwarmHarness } from './kit/swarm-kit.ts';
 
 export const about = 'error of the capacity that `size` finds, against the known capacity of the embedded target';
 
@@ -18,7 +18,7 @@ const CAPACITY_RPS = 73;
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const target = await startTarget({ port: 0, sip: 'off', capacityRps: CAPACITY_RPS, serviceTimeMs: 20 });
   try {
-    const { carries, limit } = await withSwarmKit(async (kit): Promise<Sizing> => {
+    const { carries, limit } = await withSwarmHarness(async (kit): Promise<Sizing> => {
       const runs = join(kit.folder, 'runs');
       const scenario = kit.writeScenario(quickScenario(`${target.url}/api/meetings`, { rate: 1 }));
       const pace = quick ? ['--from', '45', '--hold', '4s', '--precision', '10'] : [];

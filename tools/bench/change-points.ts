@@ -6,7 +6,7 @@
 
 import { out } from '../../node/adapters/terminal.ts';
 import { createRng, type Rng } from '../../node/base/rng.ts';
-import { type Course, courseOverRuns } from '../../node/report/trend/drift.ts';
+import { fitTrendModel, type TrendModel } from '../../node/report/trend/drift.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { changesIn, type GroupColumns, noiseOf } from './kit/planted-steps.ts';
 
@@ -21,9 +21,9 @@ const NOISES: readonly Noise[] = [
 ];
 const SECONDS = 300;
 const RUNS = 30;
-const FIGURES = 20;
+const METRICS = 20;
 
-function calm(rng: Rng, length: number, noise: Noise): GroupColumns {
+function stationaryColumns(rng: Rng, length: number, noise: Noise): GroupColumns {
   const around = (level: number): number[] => noiseOf(rng, length, ...noise).map((factor) => level * factor);
   return { planned: Array(length).fill(100), errors: Array(length).fill(0), perS: around(500), p50: around(40), p95: around(120) };
 }
@@ -32,22 +32,22 @@ const stepped = (values: readonly number[], at: number, factor: number): number[
   values.map((value, index) => (index < at ? value : value * factor));
 
 function isFound(rng: Rng, noise: Noise): boolean {
-  const columns = calm(rng, SECONDS, noise);
+  const columns = stationaryColumns(rng, SECONDS, noise);
   const name = (['perS', 'p50', 'p95'] as const)[rng.below(3)]!;
   const at = 30 + rng.below(SECONDS - 60);
   const [first] = changesIn([{ ...columns, [name]: stepped(columns[name], at, rng.below(2) === 0 ? 1.2 : 0.8) }]);
   return first?.aspect === (name === 'perS' ? 'throughput' : 'latency') && Math.abs(first.atMs - at * 1000) <= 5000;
 }
 
-function courseOf(rng: Rng, factorAt: (run: number) => number): Course {
+function courseOf(rng: Rng, factorAt: (run: number) => number): TrendModel {
   const values = noiseOf(rng, RUNS, 0.03, 0).map((value, run) => Math.log(value * factorAt(run)));
-  return courseOverRuns(values, { figures: FIGURES, matters: (before, after) => Math.abs(after - before) >= 0.05 });
+  return fitTrendModel(values, { metricCount: METRICS, isRelevant: (before, after) => Math.abs(after - before) >= 0.05 });
 }
 
 const buildsFound = (rng: Rng, at: number, factor: number): number[] =>
   courseOf(rng, (run) => (run < at ? 1 : factor)).steps.map((step) => step.at);
 
-const isTold = ({ steps, drift }: Course): boolean => steps.length > 0 || drift !== null;
+const hasFinding = ({ steps, drift }: TrendModel): boolean => steps.length > 0 || drift !== null;
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const rng = createRng(1);
@@ -55,14 +55,14 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const percent = (trial: () => boolean): number => (100 * Array.from({ length: trials }, trial).filter(Boolean).length) / trials;
   const [figure = 0] = NOISES.map((noise) => {
     const found = percent(() => isFound(rng, noise));
-    const alarms = percent(() => changesIn([calm(rng, SECONDS, noise)]).length > 0);
+    const alarms = percent(() => changesIn([stationaryColumns(rng, SECONDS, noise)]).length > 0);
     out(`noise ${100 * noise[0]} %, correlation ${noise[1]}: found ${found} %, false alarms in ${alarms} % of ${trials} runs`);
     return found;
   });
-  const wide = Array.from({ length: 400 }, () => calm(rng, 3600, NOISES[0]!));
+  const wide = Array.from({ length: 400 }, () => stationaryColumns(rng, 3600, NOISES[0]!));
   const before = process.cpuUsage();
-  const told = changesIn(wide).length;
-  out(`3,600 points of 400 metrics: ${(process.cpuUsage(before).user / 1e6).toFixed(1)} core-seconds, ${told} false alarms`);
+  const falseAlarms = changesIn(wide).length;
+  out(`3,600 points of 400 metrics: ${(process.cpuUsage(before).user / 1e6).toFixed(1)} core-seconds, ${falseAlarms} false alarms`);
   for (const [at, factor] of [
     [20, 1.1],
     [20, 1.2],
@@ -75,6 +75,8 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     const found = percent(() => courseOf(rng, (run) => factor ** (run / (RUNS - 1))).drift !== null);
     out(`trend: gradual change of ${factor}x over ${RUNS} runs: reported as a drift in ${found} %`);
   }
-  out(`trend: false alarms in ${percent(() => Array.from({ length: FIGURES }, () => courseOf(rng, () => 1)).some(isTold))} % of histories`);
+  out(
+    `trend: false alarms in ${percent(() => Array.from({ length: METRICS }, () => courseOf(rng, () => 1)).some(hasFinding))} % of histories`,
+  );
   return { figure, unit: '% found', baseline: null, reach: 90, better: 'higher' };
 }

@@ -30,21 +30,21 @@ async function coresOver(pid: number, seconds: number): Promise<number> {
 }
 
 async function linkOf(child: ChildProcess): Promise<URL> {
-  let said = '';
-  child.stderr?.on('data', (bytes: Buffer) => (said += bytes.toString()));
-  child.stdout?.on('data', (bytes: Buffer) => (said += bytes.toString()));
+  let output = '';
+  child.stderr?.on('data', (bytes: Buffer) => (output += bytes.toString()));
+  child.stdout?.on('data', (bytes: Buffer) => (output += bytes.toString()));
   for (const untilMs = monotonicNowMs() + LINK_MS_MAX; monotonicNowMs() < untilMs; await wait(clock, 100)) {
-    const link = /http:\/\/\S+#\S+/.exec(said)?.[0];
+    const link = /http:\/\/\S+#\S+/.exec(output)?.[0];
     if (link !== undefined) return new URL(link);
   }
-  throw new Error(`no link: ${said}`);
+  throw new Error(`no link: ${output}`);
 }
 
 async function watch(link: URL): Promise<{ close(): void; bytes(): number }> {
   const headers = { origin: link.origin, 'content-type': 'application/json' };
   const body = JSON.stringify({ code: link.hash.slice(1) });
-  const answer = await fetch(`${link.origin}/api/v1/login`, { method: 'POST', headers, body });
-  const cookie = (answer.headers.get('set-cookie') ?? '').split(';')[0] ?? '';
+  const response = await fetch(`${link.origin}/api/v1/login`, { method: 'POST', headers, body });
+  const cookie = (response.headers.get('set-cookie') ?? '').split(';')[0] ?? '';
   let bytes = 0;
   const sockets = Array.from({ length: WATCHERS }, () => {
     const socket = new WebSocket(`${link.origin.replace('http', 'ws')}/api/v1/live`, { headers: { cookie, origin: link.origin } });

@@ -22,7 +22,7 @@ export const about =
 const NODES = 700;
 const HOURS = 3;
 const GROUPS = 10;
-const REACH_FPS = 50;
+const TARGET_FPS = 50;
 const VIEW = { width: 1400, height: 1000 } as const;
 
 /** A script that counts frames until `isOver` is set. */
@@ -94,7 +94,7 @@ function rendererMb(profile: string): number {
   return Math.max(...renderers.map(({ pid }) => privateMb(pid)));
 }
 
-function weigh(folder: string): { all: number; first: number } {
+function bundleSize(folder: string): { all: number; first: number } {
   const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
   const weights = files.map(({ name, parentPath }) => ({ name, bytes: gzipSync(readFileSync(join(parentPath, name))).length }));
   const sum = (of: typeof weights): number => of.reduce((bytes, file) => bytes + file.bytes, 0);
@@ -136,12 +136,12 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     const paintMs = await page.evaluate<number>("performance.getEntriesByName('first-contentful-paint')[0]?.startTime ?? NaN");
     await page.waitForTimeout(2000);
     const { perS, worstMs } = await framesWhile(page, () => drag(page, seconds));
-    const { all, first } = weigh(pageFolder);
+    const { all, first } = bundleSize(pageFolder);
     out(`bundle size ${(all / 1000).toFixed(0)} kB gzip, ${(first / 1000).toFixed(0)} kB without the editor (under 300)`);
     out(`first paint ${paintMs.toFixed(0)} ms (under 1000), first data ${dataMs.toFixed(0)} ms (under 2000)`);
     out(`memory of the tab ${rendererMb(profile).toFixed(0)} MB private (under 200)`);
     out(`worst frame while panning ${worstMs.toFixed(0)} ms`);
-    return { figure: perS, unit: 'frames/s', baseline, reach: REACH_FPS, better: 'higher' };
+    return { figure: perS, unit: 'frames/s', baseline, reach: TARGET_FPS, better: 'higher' };
   } finally {
     await context.close();
     demo.close();

@@ -14,7 +14,7 @@ import type { NodeId } from '../../node/core/messages.ts';
 import type { StatusView } from '../../node/runtime/node-status.ts';
 import { type BenchOptions, type BenchResult, quantile } from '../bench-kit.ts';
 import { type RecordingTarget, startRecordingTarget } from './kit/recording-target.ts';
-import { kill, pidOf, type Started, type SwarmKit, statusOf, ticketOf, until, withSwarmKit } from './kit/swarm-kit.ts';
+import { type HarnessProcess, kill, pidOf, type SwarmHarness, statusOf, ticketOf, until, withSwarmHarness } from './kit/swarm-kit.ts';
 
 export const about =
   'time from kill -9 of the coordinator until all processes exit (terminate), or a new coordinator sends heartbeats (reelect)';
@@ -24,9 +24,9 @@ const KILL_AT_MS = 1_500;
 const POLL_MS = 20;
 const GONE_MS_MAX = 60_000;
 /** With `terminate`, the successor first waits for the coordinator to return, and finally holds the verdict for the seed. */
-const REACH_S = { terminate: 15 + (DEFAULT_TIMING.coordinatorTimeoutMs + WITNESS_WAIT_MS) / 1000, reelect: 5 } as const;
+const GOAL_S = { terminate: 15 + (DEFAULT_TIMING.coordinatorTimeoutMs + WITNESS_WAIT_MS) / 1000, reelect: 5 } as const;
 
-type Policy = keyof typeof REACH_S;
+type Policy = keyof typeof GOAL_S;
 
 const scenario = (url: string): string => `name: coordinator-loss
 targets: { api: ${url} }
@@ -44,7 +44,7 @@ interface Swarm {
   /** Data folders of the surviving nodes. */
   readonly survivors: readonly string[];
   /** Processes that the harness started directly, for their final output. */
-  readonly started: readonly Started[];
+  readonly started: readonly HarnessProcess[];
 }
 
 const NODE_NAMES = Array.from({ length: NODES }, (_, index) => `node-${index + 1}`);
@@ -53,7 +53,7 @@ const NODE_NAMES = Array.from({ length: NODES }, (_, index) => `node-${index + 1
  * Resolves once the load has run for a moment. Any node may be the coordinator; it is usually the seed, because
  * witnesses campaign first.
  */
-async function untilLoaded(folder: string, started: readonly Started[]): Promise<Swarm> {
+async function untilLoaded(folder: string, started: readonly HarnessProcess[]): Promise<Swarm> {
   const folders = ['seed', ...NODE_NAMES].map((name) => join(folder, name));
   return until(
     'the load is running',
@@ -69,13 +69,13 @@ async function untilLoaded(folder: string, started: readonly Started[]): Promise
   );
 }
 
-async function startRun(kit: SwarmKit, scenarioPath: string, policy: Policy, name: string): Promise<Swarm> {
+async function startRun(kit: SwarmHarness, scenarioPath: string, policy: Policy, name: string): Promise<Swarm> {
   const runs = join(kit.folder, name);
   const flags = ['--nodes', String(NODES), '--workers', '1', '--run-folder', runs, '--on-coordinator-loss', policy, '--quiet'];
   return untilLoaded(join(runs, 'latest', 'nodes'), [kit.start(['run', scenarioPath, ...flags])]);
 }
 
-async function startJoined(kit: SwarmKit, scenarioPath: string, policy: Policy, name: string): Promise<Swarm> {
+async function startJoined(kit: SwarmHarness, scenarioPath: string, policy: Policy, name: string): Promise<Swarm> {
   const folder = join(kit.folder, name);
   const listen = ['--listen', '/ip4/127.0.0.1/tcp/0'];
   const policies = ['--on-coordinator-loss', policy, '--quiet'];
@@ -98,15 +98,15 @@ interface Measured {
 }
 
 /** Returns the time from the kill until the last process has exited. */
-async function measureGone(kit: SwarmKit, { coordinator, coordinatorPid, started }: Swarm): Promise<number> {
+async function measureGone(kit: SwarmHarness, { coordinator, coordinatorPid, started }: Swarm): Promise<number> {
   const before = kit.pids().length;
   const atMs = monotonicNowMs();
   kill(coordinatorPid);
   await until('every process is gone', () => (kit.pids().length === 0 ? true : null), [], GONE_MS_MAX, POLL_MS);
   const goneMs = monotonicNowMs() - atMs;
-  const said = new Set(started.flatMap(({ text }) => /^left: .*$/m.exec(text())?.[0] ?? []));
-  const words = said.size === 0 ? '' : `; the others printed "${[...said].join('", "')}"`;
-  out(`  kill -9 ${coordinatorName(coordinator)}: ${before} processes gone after ${(goneMs / 1000).toFixed(2)} s${words}`);
+  const messages = new Set(started.flatMap(({ text }) => /^left: .*$/m.exec(text())?.[0] ?? []));
+  const suffix = messages.size === 0 ? '' : `; the others printed "${[...messages].join('", "')}"`;
+  out(`  kill -9 ${coordinatorName(coordinator)}: ${before} processes gone after ${(goneMs / 1000).toFixed(2)} s${suffix}`);
   return goneMs;
 }
 
@@ -114,7 +114,7 @@ async function measureGone(kit: SwarmKit, { coordinator, coordinatorPid, started
 async function untilReelected({ coordinator, coordinatorPid, survivors, started }: Swarm): Promise<{ reelect: number; next: Swarm }> {
   const atMs = monotonicNowMs();
   kill(coordinatorPid);
-  const heard = await until(
+  const successorStatus = await until(
     'a survivor sees a new coordinator',
     async () => {
       for (const status of await Promise.all(survivors.map(statusOf))) {
@@ -128,16 +128,27 @@ async function untilReelected({ coordinator, coordinatorPid, survivors, started 
     POLL_MS,
   );
   const elapsedMs = monotonicNowMs() - atMs;
-  const successor = heard.nodes.find(({ node }) => node === heard.coordinator)?.name ?? heard.coordinator;
+  const successor = successorStatus.nodes.find(({ node }) => node === successorStatus.coordinator)?.name ?? successorStatus.coordinator;
   const killed = `kill -9 ${coordinatorName(coordinator)}, term ${coordinator.term}`;
-  out(`  ${killed}: ${successor} heartbeats in term ${heard.term} after ${(elapsedMs / 1000).toFixed(2)} s`);
-  const home = await until('the successor responds', async () => homeOf(survivors, heard.coordinator), [], GONE_MS_MAX, POLL_MS);
-  const next = { coordinator: { ...heard, node: heard.coordinator as NodeId }, coordinatorPid: pidOf(home), survivors: [], started };
+  out(`  ${killed}: ${successor} heartbeats in term ${successorStatus.term} after ${(elapsedMs / 1000).toFixed(2)} s`);
+  const dataFolder = await until(
+    'the successor responds',
+    async () => dataFolderOf(survivors, successorStatus.coordinator),
+    [],
+    GONE_MS_MAX,
+    POLL_MS,
+  );
+  const next = {
+    coordinator: { ...successorStatus, node: successorStatus.coordinator as NodeId },
+    coordinatorPid: pidOf(dataFolder),
+    survivors: [],
+    started,
+  };
   return { reelect: elapsedMs, next };
 }
 
 /** Returns the data folder of the node. */
-async function homeOf(folders: readonly string[], node: NodeId | null): Promise<string | null> {
+async function dataFolderOf(folders: readonly string[], node: NodeId | null): Promise<string | null> {
   for (const folder of folders) if ((await statusOf(folder))?.node === node) return folder;
   return null;
 }
@@ -146,19 +157,19 @@ interface Case {
   readonly title: string;
   readonly policy: Policy;
   readonly start: typeof startRun;
-  readonly measure: (kit: SwarmKit, swarm: Swarm) => Promise<Measured>;
+  readonly measure: (kit: SwarmHarness, swarm: Swarm) => Promise<Measured>;
 }
 
-const measureTerminated = async (kit: SwarmKit, swarm: Swarm): Promise<Measured> => ({ terminate: await measureGone(kit, swarm) });
+const measureTerminated = async (kit: SwarmHarness, swarm: Swarm): Promise<Measured> => ({ terminate: await measureGone(kit, swarm) });
 
-async function measureReelected(kit: SwarmKit, swarm: Swarm): Promise<Measured> {
+async function measureReelected(kit: SwarmHarness, swarm: Swarm): Promise<Measured> {
   const { reelect } = await untilReelected(swarm);
   for (const pid of kit.pids()) kill(pid);
   await until('the rest is gone', () => (kit.pids().length === 0 ? true : null), [], GONE_MS_MAX, POLL_MS);
   return { reelect };
 }
 
-async function measureReelectedTwice(kit: SwarmKit, swarm: Swarm): Promise<Measured> {
+async function measureReelectedTwice(kit: SwarmHarness, swarm: Swarm): Promise<Measured> {
   const { reelect, next } = await untilReelected(swarm);
   return { reelect, noMajority: await measureGone(kit, next) };
 }
@@ -174,7 +185,7 @@ const CASES: readonly Case[] = [
   { title: 'reelect, seed and join; then no majority', policy: 'reelect', start: startJoined, measure: measureReelectedTwice },
 ];
 
-async function measureAll(kit: SwarmKit, target: RecordingTarget, quick: boolean): Promise<Measured[]> {
+async function measureAll(kit: SwarmHarness, target: RecordingTarget, quick: boolean): Promise<Measured[]> {
   const measured: Measured[] = [];
   const scenarioPath = kit.writeScenario(scenario(target.url));
   for (const [index, { title, policy, start, measure }] of (quick ? QUICK_CASES : CASES).entries()) {
@@ -198,12 +209,12 @@ function worstOf(what: string, each: readonly (number | undefined)[], limitS: nu
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const target = await startRecordingTarget();
   try {
-    const measured = await withSwarmKit((kit) => measureAll(kit, target, quick));
+    const measured = await withSwarmHarness((kit) => measureAll(kit, target, quick));
     const { leaseMs, graceMs } = DEFAULT_TIMING;
     const limits: Policy[] = ['terminate', 'reelect'];
     const worst = limits.map((policy) => {
       const each = measured.map((one) => one[policy]);
-      return { policy, figure: worstOf(policy, each, REACH_S[policy]), reach: REACH_S[policy] };
+      return { policy, figure: worstOf(policy, each, GOAL_S[policy]), reach: GOAL_S[policy] };
     });
     const alone = measured.map(({ noMajority }) => noMajority);
     if (alone.some((value) => value !== undefined)) worstOf('no majority, all processes gone', alone, (leaseMs + graceMs) / 1000);

@@ -9,16 +9,16 @@ import { existsSync, globSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { out } from '../../node/adapters/terminal.ts';
 import { createRng } from '../../node/base/rng.ts';
-import { findProcesses, isStopped, softFileLimitOf, textOf } from '../../node/scout/processes.ts';
+import { findProcesses, isStopped, readTextOrEmpty, softFileLimitOf } from '../../node/scout/processes.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { type LabHost, openNetwork } from '../lab/network.ts';
 import { startScoutedSwarm } from '../lab/scouted-swarm.ts';
-import { kill, type SwarmKit, sleep, until, withSwarmKit } from './kit/swarm-kit.ts';
+import { kill, type SwarmHarness, sleep, until, withSwarmHarness } from './kit/swarm-kit.ts';
 
 export const about = 'hosts with fault residue 2 s after their scout was killed with -9, at 50 random times during faults';
 
 const HOSTS = 5;
-const BOUND_MS = 2000;
+const HEAL_MS_MAX = 2000;
 /** Measured from when a scout receives the first fault, which is two seconds before it starts. */
 const KILL_MS = { from: 1000, to: 5500 };
 
@@ -37,7 +37,7 @@ faults:
   switched: { at: 4200ms, for: 2s, pick: all, command: switch-off }
 `;
 
-async function killOne(kit: SwarmKit, host: LabHost, name: string, ticket: string, afterMs: number) {
+async function killOne(kit: SwarmHarness, host: LabHost, name: string, ticket: string, afterMs: number) {
   const at = (what: string): string => join(kit.folder, `${name}-${what}`);
   // Their command lines contain the harness's folder, so they are killed with the harness.
   const service = (what: string) => ({ pattern: `^tail -F ${at(what).replace(/\W/g, '\\$&')}$`, start: ['tail', '-F', at(what)] });
@@ -60,15 +60,15 @@ async function killOne(kit: SwarmKit, host: LabHost, name: string, ticket: strin
   await sleep(afterMs);
   const wasBroken = state() !== before;
   kill(scout.pid);
-  await sleep(BOUND_MS);
+  await sleep(HEAL_MS_MAX);
   if (scout.text().includes('refused')) throw new Error(`not all faults were injected:\n${scout.text()}`);
-  const watchdogs = kit.pids().filter((pid) => textOf(`/proc/${pid}/cmdline`).includes(at('journal')));
+  const watchdogs = kit.pids().filter((pid) => readTextOrEmpty(`/proc/${pid}/cmdline`).includes(at('journal')));
   const left = [...[state()].filter((after) => after !== before), ...watchdogs, ...globSync(join(at('journal'), 'quilt_*'))];
   if (left.length > 0) out(`killed after ${afterMs} ms; residue: ${left.join(' ')}`);
   return { wasBroken, isLeft: left.length > 0 };
 }
 
-async function killSwarm(kit: SwarmKit, moments: readonly number[]) {
+async function killSwarm(kit: SwarmHarness, moments: readonly number[]) {
   const network = await openNetwork();
   try {
     const hosts = new Map<LabHost, number>();
@@ -85,7 +85,7 @@ async function killSwarm(kit: SwarmKit, moments: readonly number[]) {
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const rng = createRng(1);
   const kills: { wasBroken: boolean; isLeft: boolean }[] = [];
-  await withSwarmKit(async (kit) => {
+  await withSwarmHarness(async (kit) => {
     while (kills.length < (quick ? HOSTS : 50)) {
       const moments = Array.from({ length: HOSTS }, () => KILL_MS.from + rng.below(KILL_MS.to - KILL_MS.from));
       kills.push(...(await killSwarm({ ...kit, folder: mkdtempSync(join(kit.folder, 'swarm-')) }, moments)));

@@ -8,12 +8,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { out } from '../../node/adapters/terminal.ts';
-import type { Play } from '../../node/goblin/types.ts';
+import type { Injection } from '../../node/goblin/types.ts';
 import { RUN_FILES } from '../../node/runtime/run-folder.ts';
 import { type BenchOptions, type BenchResult, quantile } from '../bench-kit.ts';
 import { type LabHost, openNetwork } from '../lab/network.ts';
 import { startScoutedSwarm } from '../lab/scouted-swarm.ts';
-import { type SwarmKit, until, withSwarmKit } from './kit/swarm-kit.ts';
+import { type SwarmHarness, until, withSwarmHarness } from './kit/swarm-kit.ts';
 
 export const about = 'p99 offset of a fault from its planned swarm time, on 6 hosts concurrently, compared with nft alone';
 
@@ -33,14 +33,14 @@ faults:
 ${Array.from({ length: rounds }, (_, round) => `  blip-${round}: { at: ${FIRST_MS + round * STEP_MS}ms, for: 1s, blip: { between: [a, b] } }`).join('\n')}
 `;
 
-async function distances(kit: SwarmKit, hub: LabHost, hosts: readonly LabHost[], rounds: number): Promise<number[]> {
+async function measureOffsets(kit: SwarmHarness, hub: LabHost, hosts: readonly LabHost[], rounds: number): Promise<number[]> {
   const target = kit.start(['target', '--port', '8080', '--sip', 'off'], hub);
   await until('the target listens', () => target.text().includes('"ready"') || null, [target]);
   const scouts = hosts.map((on, index) => ({ on, labels: { host: `host-${index}`, zone: index % 2 === 0 ? 'a' : 'b' } }));
   const { seed, runFolder } = await startScoutedSwarm(kit, hub, scouts, ['--scenario', kit.writeScenario(scenario(rounds)), '--quiet']);
   await seed.ended;
-  const plays = JSON.parse(readFileSync(join(runFolder, RUN_FILES.plays), 'utf8')) as Play[];
-  const found = plays.flatMap(({ dueSwarmMs, hosts: parts }) =>
+  const injections = JSON.parse(readFileSync(join(runFolder, RUN_FILES.plays), 'utf8')) as Injection[];
+  const found = injections.flatMap(({ dueSwarmMs, hosts: parts }) =>
     parts.flatMap(({ appliedSwarmMs }) => (appliedSwarmMs === null || dueSwarmMs === null ? [] : [Math.abs(appliedSwarmMs - dueSwarmMs)])),
   );
   if (found.length !== rounds * HOSTS) throw new Error(`${found.length} of ${rounds * HOSTS} faults were applied:\n${seed.text()}`);
@@ -66,7 +66,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   try {
     const hosts: LabHost[] = [];
     while (hosts.length < HOSTS) hosts.push(await network.addHost());
-    const applied = await withSwarmKit((kit) => distances(kit, network.hub, hosts, rounds));
+    const applied = await withSwarmHarness((kit) => measureOffsets(kit, network.hub, hosts, rounds));
     out(`${rounds} faults on ${HOSTS} hosts: p50 ${quantile(applied, 0.5).toFixed(0)} ms, worst ${Math.max(...applied).toFixed(0)} ms`);
     return {
       figure: quantile(applied, 0.99),

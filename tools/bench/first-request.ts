@@ -13,7 +13,7 @@ import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { out } from '../../node/adapters/terminal.ts';
 import { findExecutable } from '../../node/commands/parts/doctor-parts.ts';
 import { type BenchOptions, type BenchResult, quantile } from '../bench-kit.ts';
-import { rootPath, withSwarmKit } from './kit/swarm-kit.ts';
+import { rootPath, withSwarmHarness } from './kit/swarm-kit.ts';
 
 export const about = 'time from the command to the first request, and from the end of the load to the exit, compared with k6';
 
@@ -65,7 +65,7 @@ function k6Command(k6: string, folder: string, url: string): string[] {
 }
 
 export const bench = ({ quick }: BenchOptions): Promise<BenchResult> =>
-  withSwarmKit(async ({ folder }) => {
+  withSwarmHarness(async ({ folder }) => {
     const runs = quick ? 2 : 10;
     const entry = join(folder, 'node', 'quilt-swarm.mjs');
     cpSync(join(rootPath, 'node', 'quilt-swarm.mjs'), entry);

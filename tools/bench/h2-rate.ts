@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
-import { CONNECTIONS, compare, type Measured, paceOf, root, runCommand, runWorker, startServer } from './http-rate/rate.ts';
+import { CONNECTIONS, compareGenerators, type RequestRate, root, roundsOf, runCommand, runWorker, startServer } from './http-rate/rate.ts';
 
 export const about = 'requests per core-second of the http endpoint over HTTP/2, compared with h2load';
 
@@ -13,11 +13,11 @@ const h2load = '/usr/bin/h2load';
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   if (!existsSync(h2load)) throw new Error('h2load is not installed: apt-get install nghttp2-client');
-  const { rounds, forMs, seconds } = paceOf(quick);
+  const { rounds, forMs, seconds } = roundsOf(quick);
   const server = await startServer('server-h2.ts');
   const options = { http2: true, insecureTls: true };
-  const load = (...args: string[]): Promise<Measured> => runCommand(server, forMs, h2load, ['-D', seconds, ...args], 'https');
-  const generators: Record<string, () => Promise<Measured>> = {
+  const load = (...args: string[]): Promise<RequestRate> => runCommand(server, forMs, h2load, ['-D', seconds, ...args], 'https');
+  const generators: Record<string, () => Promise<RequestRate>> = {
     'quilt http': () => runWorker(server, forMs, 'https', options),
     h2load: () => load(`-c${CONNECTIONS}`, '-m1'),
     'quilt http, shared': () => runWorker(server, forMs, 'https', { ...options, connections: 'shared' }),
@@ -26,7 +26,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       runCommand(server, forMs, process.execPath, [join(root, 'tools/bench/http-rate/client-h2.ts'), String(CONNECTIONS)], 'https'),
   };
   try {
-    const { 'quilt http': figure = 0, h2load: baseline = 0 } = await compare(generators, rounds);
+    const { 'quilt http': figure = 0, h2load: baseline = 0 } = await compareGenerators(generators, rounds);
     return { figure, unit: 'requests/core-second', baseline, reach: 0.5, reachIs: 'ratio', better: 'higher' };
   } finally {
     server.close();

@@ -6,7 +6,7 @@
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import type { Signalling } from './media/call-party.ts';
-import { describeCores, type Lab, withLab } from './media/lab.ts';
+import { type BenchHarness, describeCores, withBenchHarness } from './media/lab.ts';
 import { resultOf, startParty } from './media/parties.ts';
 import { alternate, type Contender } from './media/rounds.ts';
 
@@ -14,8 +14,8 @@ export const about = 'complete H.323 calls per core-second of both ends, compare
 
 const RATE_PER_S = 800;
 const HOLD_MS = 100;
-const REACH = 800;
-const WAYS: Readonly<Record<string, Signalling>> = {
+const GOAL = 800;
+const VARIANTS: Readonly<Record<string, Signalling>> = {
   'h323, fast connect, tunnelled': { h323: { isFastConnect: true, isTunnelling: true, isEarlyH245: false } },
   'sip on TCP': { sip: 'tcp' },
   'h323, slow start, tunnelled': { h323: { isFastConnect: false, isTunnelling: true, isEarlyH245: false } },
@@ -25,7 +25,7 @@ const WAYS: Readonly<Record<string, Signalling>> = {
 /** A new port for each round, because the previous round's connections are still in TIME_WAIT. */
 let nextPort = 11_720;
 
-function contender(lab: Lab, name: string, signalling: Signalling, seconds: number): Contender {
+function contender(lab: BenchHarness, name: string, signalling: Signalling, seconds: number): Contender {
   const rate = { ratePerS: RATE_PER_S, warmUpCalls: RATE_PER_S * seconds, calls: RATE_PER_S * seconds, holdMs: HOLD_MS };
   return {
     name,
@@ -45,12 +45,12 @@ function contender(lab: Lab, name: string, signalling: Signalling, seconds: numb
 }
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
-  const [rounds, seconds, ways] = quick ? [1, 5, 2] : [3, 8, 4];
+  const [rounds, seconds, variantCount] = quick ? [1, 5, 2] : [3, 8, 4];
   out(`${RATE_PER_S} calls per second, each held for ${HOLD_MS} ms; ${describeCores()}`);
-  return withLab(async (lab) => {
-    const contenders = Object.entries(WAYS).map(([name, signalling]) => contender(lab, name, signalling, seconds));
-    const [figure, baseline] = (await alternate(contenders.slice(0, ways), rounds, 'calls/core-second')) as [number, number];
+  return withBenchHarness(async (lab) => {
+    const contenders = Object.entries(VARIANTS).map(([name, signalling]) => contender(lab, name, signalling, seconds));
+    const [figure, baseline] = (await alternate(contenders.slice(0, variantCount), rounds, 'calls/core-second')) as [number, number];
     out(`a call uses ${(baseline / figure).toFixed(2)} times the CPU of a SIP call; the goal is at most 2`);
-    return { figure, unit: 'calls/core-second', baseline, reach: REACH, better: 'higher' };
+    return { figure, unit: 'calls/core-second', baseline, reach: GOAL, better: 'higher' };
   });
 }

@@ -3,8 +3,8 @@
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
-import { holdCalls, TYPES } from './h323/held-calls.ts';
-import { describeCores, withLab } from './media/lab.ts';
+import { CALL_TYPES, holdCalls } from './h323/held-calls.ts';
+import { describeCores, withBenchHarness } from './media/lab.ts';
 import { alternate, type Contender } from './media/rounds.ts';
 
 export const about = 'H.323 calls with audio and video per core, compared with SIP';
@@ -14,8 +14,8 @@ const CALLS = 800;
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds] = quick ? [1, 4] : [5, 6];
   out(describeCores());
-  return withLab(async (lab) => {
-    const contenders = TYPES.map(
+  return withBenchHarness(async (lab) => {
+    const contenders = CALL_TYPES.map(
       (type): Contender => ({
         name: type,
         async run() {

@@ -4,20 +4,20 @@
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
-import { holdCalls, TYPES } from './h323/held-calls.ts';
-import { describeCores, withLab } from './media/lab.ts';
+import { CALL_TYPES, holdCalls } from './h323/held-calls.ts';
+import { describeCores, withBenchHarness } from './media/lab.ts';
 import { alternate, type Contender } from './media/rounds.ts';
 
 export const about = 'resident memory per established H.323 call with audio in a worker, compared with SIP';
 
 const FEW = 200;
-const REACH_KB = 40;
+const GOAL_KB = 40;
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds, calls] = quick ? [1, 1, 700] : [3, 6, 1_700];
   out(describeCores());
-  return withLab(async (lab) => {
-    const contenders = TYPES.map(
+  return withBenchHarness(async (lab) => {
+    const contenders = CALL_TYPES.map(
       (type): Contender => ({
         name: type,
         async run() {
@@ -28,6 +28,6 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       }),
     );
     const [figure, baseline] = (await alternate(contenders, rounds, 'kB/call')) as [number, number];
-    return { figure, unit: 'kB/call', baseline, reach: REACH_KB, better: 'lower' };
+    return { figure, unit: 'kB/call', baseline, reach: GOAL_KB, better: 'lower' };
   });
 }

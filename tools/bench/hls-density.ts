@@ -10,7 +10,7 @@ import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { out } from '../../node/adapters/terminal.ts';
 import { type BenchOptions, type BenchResult, cpuSecondsOf } from '../bench-kit.ts';
 import { type LiveStream, SEGMENT_S, startLiveStream } from './hls-density/stream.ts';
-import { startWorker } from './kit/one-worker.ts';
+import { startStandaloneWorker } from './kit/one-worker.ts';
 
 export const about = 'viewers of a 1 Mbit/s stream per core, compared with reading the bodies with undici';
 
@@ -33,23 +33,23 @@ async function coresOf(pid: number, forMs: number): Promise<number> {
 async function players(port: number, scheme: string, viewers: number, forMs: number, http2 = false): Promise<number> {
   const load = { endpoints: viewers, shape: [{ ramp: '100%', over: `${RAMP_S}s` }, { hold: '10m' }] };
   const behavior = { url: `${scheme}://127.0.0.1:${port}/live.m3u8`, insecureTls: true, http2 };
-  const worker = await startWorker({ name: 'hls', groups: { viewers: { type: 'hls', load, behavior } } }, [`127.0.0.1:${port}`]);
-  let [moved, stood, segments] = [0, 0, 0];
+  const worker = await startStandaloneWorker({ name: 'hls', groups: { viewers: { type: 'hls', load, behavior } } }, [`127.0.0.1:${port}`]);
+  let [played, stalled, segments] = [0, 0, 0];
   worker.onDelta(({ series }) => {
     for (const { metric, data } of series) {
-      if (metric === 'hls_stalled' && data.kind === 'rate') [moved, stood] = [moved + data.total - data.pass, stood + data.pass];
+      if (metric === 'hls_stalled' && data.kind === 'rate') [played, stalled] = [played + data.total - data.pass, stalled + data.pass];
       if (metric === 'hls_load_share' && data.kind === 'trend') segments += data.count;
     }
   });
   try {
     await sleep(RAMP_S * 1000 + 3000);
-    [moved, stood, segments] = [0, 0, 0];
+    [played, stalled, segments] = [0, 0, 0];
     const cores = await coresOf(worker.pid, forMs);
     const due = (viewers * forMs) / 1000 / SEGMENT_S;
     const perCore = viewers / cores;
     out(
       `${scheme}${http2 ? ', HTTP/2' : ''}: ${viewers} viewers, ${cores.toFixed(2)} cores: ${Math.round(perCore)} per core; ${segments} of ${Math.round(due)} segments, ` +
-        `playback stalled ${((100 * stood) / (moved + stood)).toFixed(2)} % of the time`,
+        `playback stalled ${((100 * stalled) / (played + stalled)).toFixed(2)} % of the time`,
     );
     return perCore;
   } finally {

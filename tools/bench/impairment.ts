@@ -12,7 +12,7 @@ import { type Impairment, impairmentOf } from '../../node/plan/impairment.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { measureDeltas } from './media/deltas.ts';
 import { METRICS, startEngineLoad } from './media/engine-load.ts';
-import { describeCores, HOST, type Lab, sleep, withLab } from './media/lab.ts';
+import { type BenchHarness, describeCores, HOST, sleep, withBenchHarness } from './media/lab.ts';
 
 export const about =
   'packets per CPU-second with and without last-mile impairment; measured loss, delay and jitter compared with the configured values';
@@ -23,13 +23,13 @@ const PORTS = 4;
 /** The JIT compiler shares the core, and is not finished until the first RTCP reports have gone both ways. */
 const WARM_UP_MS = 5_000;
 const SENDING = { isSending: true, localPorts: 1, localPort: null, remoteSsrc: null } as const;
-const ASKED = { loss: 0.1, delay: 100, jitter: 10 };
-const OFF_MAX = 0.05;
+const CONFIGURED = { loss: 0.1, delay: 100, jitter: 10 };
+const ERROR_MAX = 0.05;
 /** RTP clock rate of G.711. */
 const TICKS_PER_MS = 8;
 
 /** Returns the packets per CPU-second against the echo server. */
-async function rateOf(lab: Lab, seconds: number, impairment?: Impairment): Promise<number> {
+async function rateOf(lab: BenchHarness, seconds: number, impairment?: Impairment): Promise<number> {
   const { program } = await startEngineLoad(lab, {
     ...SENDING,
     endpoints: ENDPOINTS,
@@ -47,7 +47,7 @@ async function rateOf(lab: Lab, seconds: number, impairment?: Impairment): Promi
   return (2 * echoed) / cpuSeconds;
 }
 
-async function seenAtFarEnd(lab: Lab, seconds: number): Promise<typeof ASKED> {
+async function measureAtReceiver(lab: BenchHarness, seconds: number): Promise<typeof CONFIGURED> {
   const socket = createSocket({ type: 'udp4', recvBufferSize: 4_000_000 }).bind(0, HOST);
   await once(socket, 'listening');
   const { program } = await startEngineLoad(lab, {
@@ -57,7 +57,7 @@ async function seenAtFarEnd(lab: Lab, seconds: number): Promise<typeof ASKED> {
     isReceiving: false,
     remotePort: socket.address().port,
     remotePorts: 1,
-    impairment: impairmentOf(ASKED),
+    impairment: impairmentOf(CONFIGURED),
   });
   await sleep(WARM_UP_MS);
   const lastOf = new Map<number, { sequence: number; transitMs: number }>();
@@ -85,7 +85,7 @@ async function seenAtFarEnd(lab: Lab, seconds: number): Promise<typeof ASKED> {
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds] = quick ? [1, 3] : [2, 6];
   out(`${ENDPOINTS} endpoints of 230 kbit/s each way; ${describeCores()}`);
-  return withLab(async (lab) => {
+  return withBenchHarness(async (lab) => {
     const echo = lab.baseline('echo', 'peer', [HOST, PORT, PORTS]);
     await echo.line();
     let figure = 0;
@@ -97,12 +97,12 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       figure += impaired / rounds;
     }
     await echo.stop('SIGKILL');
-    const seen = await seenAtFarEnd(lab, 6);
+    const seen = await measureAtReceiver(lab, 6);
     const wrong: string[] = [];
     for (const key of ['loss', 'delay', 'jitter'] as const) {
-      const ratio = seen[key] / ASKED[key];
-      out(`  ${key}: configured ${ASKED[key]}, measured ${seen[key].toPrecision(4)}: ${ratio.toFixed(3)} times`);
-      if (!(Math.abs(ratio - 1) <= OFF_MAX)) wrong.push(key);
+      const ratio = seen[key] / CONFIGURED[key];
+      out(`  ${key}: configured ${CONFIGURED[key]}, measured ${seen[key].toPrecision(4)}: ${ratio.toFixed(3)} times`);
+      if (!(Math.abs(ratio - 1) <= ERROR_MAX)) wrong.push(key);
     }
     if (wrong.length > 0) throw new Error(`measurements differ from the configured values: ${wrong.join(', ')}`);
     return { figure, unit: 'packets/CPU-second', baseline, reach: 0.9, reachIs: 'ratio', better: 'higher' };

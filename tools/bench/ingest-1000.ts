@@ -15,10 +15,20 @@ import { isJoint } from '../../node/core/quorum.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { RUN_FILES } from '../../node/runtime/run-folder.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
-import { Fleet, REGIONS } from './ingest-1000/fleet.ts';
-import type { Sample } from './ingest-1000/probe.ts';
-import { CHECKED_METRIC, record, replayedScenario } from './ingest-1000/recording.ts';
-import { kill, rootPath, type Started, type SwarmKit, sleep, statusOf, ticketOf, until, withSwarmKit } from './kit/swarm-kit.ts';
+import { REGIONS, SenderFleet } from './ingest-1000/fleet.ts';
+import type { VoterSample } from './ingest-1000/probe.ts';
+import { CHECKED_METRIC, recordWindows, replayedScenario } from './ingest-1000/recording.ts';
+import {
+  type HarnessProcess,
+  kill,
+  rootPath,
+  type SwarmHarness,
+  sleep,
+  statusOf,
+  ticketOf,
+  until,
+  withSwarmHarness,
+} from './kit/swarm-kit.ts';
 
 export const about = "1,000 senders of real windows, slow syncs and a killed voter: percent of a core used by the coordinator's event loop";
 export const minutesMax = 30;
@@ -32,7 +42,7 @@ const GROWTH_MB_PER_MIN_MAX = 10;
  * Memory growth is evaluated on this last fraction of the run, because heaps take a minute to stabilize, also after the
  * voter is killed.
  */
-const SETTLED_SHARE = 0.4;
+const SETTLED_FRACTION = 0.4;
 const FORMING_MS_MAX = 600_000;
 
 interface Size {
@@ -47,7 +57,7 @@ interface Goal {
   readonly isMet: boolean;
 }
 
-interface Voter extends Started {
+interface Voter extends HarnessProcess {
   readonly name: string;
 }
 
@@ -63,7 +73,7 @@ function sizeOf(quick: boolean): Size {
   throw new Error('INGEST_NODES must be at least 51, INGEST_SECONDS at least 10, and INGEST_VOTERS 3 or 5');
 }
 
-async function startVoters(kit: SwarmKit, { nodes, seconds, voters }: Size): Promise<{ ticket: string; started: Voter[] }> {
+async function startVoters(kit: SwarmHarness, { nodes, seconds, voters }: Size): Promise<{ ticket: string; started: Voter[] }> {
   const shim = join(kit.folder, 'slow-sync.so');
   execFileSync('cc', ['-O2', '-shared', '-fPIC', `-DSYNC_MS=${SYNC_MS}`, '-o', shim, join(rootPath, 'tools/bench/c/slow-sync.c')]);
   const inside = ['env', `LD_PRELOAD=${shim}`, `NODE_OPTIONS=--import=${new URL('ingest-1000/probe.ts', import.meta.url).href}`];
@@ -80,24 +90,24 @@ async function startVoters(kit: SwarmKit, { nodes, seconds, voters }: Size): Pro
   return { ticket, started: [seed, ...Array.from({ length: voters - 1 }, (_, index) => start(index + 1, ['join', '--as-seed'], ticket))] };
 }
 
-function samplesOf(kit: SwarmKit, { pid }: Voter, fromMs: number, toMs: number): Sample[] {
+function samplesOf(kit: SwarmHarness, { pid }: Voter, fromMs: number, toMs: number): VoterSample[] {
   const lines = readFileSync(join(kit.folder, `samples-${pid}.jsonl`), 'utf8')
     .trim()
     .split('\n');
-  return lines.map((line) => JSON.parse(line) as Sample).filter(({ wallMs }) => wallMs >= fromMs && wallMs <= toMs);
+  return lines.map((line) => JSON.parse(line) as VoterSample).filter(({ wallMs }) => wallMs >= fromMs && wallMs <= toMs);
 }
 
 /** Returns the least-squares slope of the resident memory, in MB per minute. */
-function memorySlope(samples: readonly Sample[]): number {
-  const mean = (value: (sample: Sample) => number): number => samples.reduce((sum, sample) => sum + value(sample), 0) / samples.length;
+function memorySlope(samples: readonly VoterSample[]): number {
+  const mean = (value: (sample: VoterSample) => number): number => samples.reduce((sum, sample) => sum + value(sample), 0) / samples.length;
   const [middleMs, middleBytes] = [mean(({ wallMs }) => wallMs), mean(({ residentBytes }) => residentBytes)];
   const covariance = mean(({ wallMs, residentBytes }) => (wallMs - middleMs) * (residentBytes - middleBytes));
   return (covariance / mean(({ wallMs }) => (wallMs - middleMs) ** 2)) * 0.06;
 }
 
-function costsOf(samples: readonly Sample[], nodes: number) {
+function costsOf(samples: readonly VoterSample[], nodes: number) {
   const [first, last] = [samples[0]!, samples.at(-1)!];
-  const perMs = (field: keyof Sample): number => (last[field] - first[field]) / (last.wallMs - first.wallMs);
+  const perMs = (field: keyof VoterSample): number => (last[field] - first[field]) / (last.wallMs - first.wallMs);
   return {
     loopPercent: 100 * perMs('loopCpuMs'),
     activePercent: 100 * perMs('loopActiveMs'),
@@ -105,7 +115,7 @@ function costsOf(samples: readonly Sample[], nodes: number) {
     cpuUsPerWindow: (1e6 * perMs('processCpuMs')) / nodes,
     stallMs: Math.max(...samples.slice(1).map(({ stallMs }) => stallMs)),
     residentMb: last.residentBytes / 1e6,
-    slopeMbPerMin: memorySlope(samples.slice(-Math.max(2, Math.round(samples.length * SETTLED_SHARE)))),
+    slopeMbPerMin: memorySlope(samples.slice(-Math.max(2, Math.round(samples.length * SETTLED_FRACTION)))),
     kilobytesPerWindow: perMs('writtenBytes') / nodes,
   };
 }
@@ -150,7 +160,7 @@ function costGoals({ loopPercent, stallMs }: Costs, all: readonly Costs[]): Goal
 }
 
 /** The other results are meaningless unless these goals are met. */
-function deliveryGoals(summary: Summary | null, { state, totals }: Fleet, planned: number): Goal[] {
+function deliveryGoals(summary: Summary | null, { state, totals }: SenderFleet, planned: number): Goal[] {
   const { windows, checked, retransmitted } = totals;
   const metrics = summary?.categories.flatMap((category) => category.metrics) ?? [];
   const values = metrics.find(({ metric, tags }) => metric === CHECKED_METRIC && Object.keys(tags).length === 0)?.values;
@@ -171,7 +181,7 @@ function deliveryGoals(summary: Summary | null, { state, totals }: Fleet, planne
   ];
 }
 
-async function formSwarm(kit: SwarmKit, fleet: Fleet, voters: readonly Voter[]): Promise<void> {
+async function formSwarm(kit: SwarmHarness, fleet: SenderFleet, voters: readonly Voter[]): Promise<void> {
   const wait = (what: string, isMet: () => boolean): Promise<true> => until(what, () => isMet() || null, voters, FORMING_MS_MAX);
   const { state } = fleet;
   await fleet.watch();
@@ -188,7 +198,7 @@ async function formSwarm(kit: SwarmKit, fleet: Fleet, voters: readonly Voter[]):
   if (state.chain.down.size > 0) throw new Error('nodes were declared down before the start: the machine is too busy for this size');
 }
 
-async function measure(kit: SwarmKit, fleet: Fleet, voters: readonly Voter[], { nodes, seconds }: Size): Promise<number> {
+async function measure(kit: SwarmHarness, fleet: SenderFleet, voters: readonly Voter[], { nodes, seconds }: Size): Promise<number> {
   const { state } = fleet;
   const [fromMs, term, cpuBefore] = [wallNowMs(), state.coordinator!.term, process.cpuUsage()];
   const name = state.facts.hellos.get(state.coordinator!.node)?.body.capabilities.labels.name;
@@ -231,14 +241,14 @@ async function measure(kit: SwarmKit, fleet: Fleet, voters: readonly Voter[], { 
 
 export function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const size = sizeOf(quick);
-  return withSwarmKit(async (kit) => {
-    const recording = await record(kit, quick ? 6 : 35);
+  return withSwarmHarness(async (kit) => {
+    const recording = await recordWindows(kit, quick ? 6 : 35);
     const bytes = `${(recording.meanBytes / 1000).toFixed(1)} kB`;
     console.log(`${size.voters} voters, ${size.nodes} senders, ${size.seconds} s, windows of ${bytes}, syncs of at least ${SYNC_MS} ms`);
     const { ticket, started } = await startVoters(kit, size);
     const decoded = decodeTicket(ticket, wallNowMs());
     if (!decoded.ok) throw new Error(decoded.problems[0]?.message);
-    const fleet = new Fleet(decoded.value, recording);
+    const fleet = new SenderFleet(decoded.value, recording);
     try {
       await formSwarm(kit, fleet, started);
       const figure = await measure(kit, fleet, started, size);

@@ -8,9 +8,9 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Cloud, LaunchOrder } from '../../bootstrap/cloud.ts';
+import type { Cloud, CloudLaunchRequest } from '../../bootstrap/cloud.ts';
 import { type Fleet, launchFleet } from '../../bootstrap/fleet.ts';
-import { endFleet } from '../../bootstrap/fleet-ending.ts';
+import { terminateFleet } from '../../bootstrap/fleet-ending.ts';
 import type { FleetComponents, FleetPart } from '../../bootstrap/fleet-record.ts';
 import { monotonicNowMs, wallNowMs } from '../../node/adapters/clock.ts';
 import { out } from '../../node/adapters/terminal.ts';
@@ -20,7 +20,7 @@ import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 
 export const about = 'time until 100 local mock instances in four parts are up, against the slowest single instance';
 
-const MACHINES = 100;
+const INSTANCES = 100;
 const PARTS = 4;
 /** The sleep depends on the PID, so that neighbors differ. Times are Unix milliseconds. */
 const USER_DATA = `#!/bin/sh
@@ -30,7 +30,7 @@ sleep $((8 + $$ % 5))
 now >up.part && mv up.part up
 exec sleep 600
 `;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 const UP_MS_MAX = 60_000;
 
 const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
@@ -44,11 +44,11 @@ interface Watched {
 function watched(cloud: Cloud): Watched {
   let inFlight = 0;
   let most = 0;
-  const launch: Cloud['launch'] = async (order, signal) => {
+  const launch: Cloud['launch'] = async (request, signal) => {
     inFlight += 1;
     most = Math.max(most, inFlight);
     try {
-      return await cloud.launch(order, signal);
+      return await cloud.launch(request, signal);
     } finally {
       inFlight -= 1;
     }
@@ -71,14 +71,14 @@ async function openLocal(folder: string): Promise<Cloud> {
 
 function partsOf(runId: string): FleetPart[] {
   return Array.from({ length: PARTS }, (_, index) => {
-    const order: LaunchOrder = {
+    const request: CloudLaunchRequest = {
       runId,
       orderId: `local-${index}`,
       expiresWallMs: wallNowMs() + 600_000,
       region: `place-${index}`,
       zones: [],
       machineTypes: ['c1'],
-      count: MACHINES / PARTS,
+      count: INSTANCES / PARTS,
       image: null,
       userData: USER_DATA,
       markets: ['on-demand'],
@@ -86,7 +86,7 @@ function partsOf(runId: string): FleetPart[] {
       meshPort: 4001,
       wallMsMax: 600_000,
     };
-    return { cloud: 'local', order };
+    return { cloud: 'local', request };
   });
 }
 
@@ -106,12 +106,12 @@ async function untilUp(folders: readonly string[]): Promise<{ beganMs: number; u
     const times = folders.map(timesOf).filter((each) => each !== null);
     if (times.length === folders.length) return times;
     if (monotonicNowMs() > untilMs) throw new Error(`${times.length} of ${folders.length} instances were up in time`);
-    await wait(clock, LOOK_MS);
+    await wait(clock, POLL_MS);
   }
 }
 
-async function endAll(components: FleetComponents, { record }: Fleet, folder: string): Promise<void> {
-  const left = await endFleet(components, record);
+async function terminateAll(components: FleetComponents, { record }: Fleet, folder: string): Promise<void> {
+  const left = await terminateFleet(components, record);
   if (left.length > 0) throw new Error(`instances remain in ${folder}: ${JSON.stringify(left)}`);
   rmSync(folder, { recursive: true, force: true });
 }
@@ -119,17 +119,19 @@ async function endAll(components: FleetComponents, { record }: Fleet, folder: st
 export async function bench(_options: BenchOptions): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-launch-'));
   const { cloud, inFlightMax } = watched(await openLocal(folder));
-  const journal = { write: () => {}, forget: () => {} };
+  const journal = { write: () => {}, remove: () => {} };
   const components: FleetComponents = { clouds: new Map([['local', cloud]]), journal, sleep: (ms) => wait(clock, ms), wallNowMs };
   const calledMs = wallNowMs();
-  const fleet = await launchFleet(components, partsOf('bench'), MACHINES, new AbortController().signal);
+  const fleet = await launchFleet(components, partsOf('bench'), INSTANCES, new AbortController().signal);
   if (!fleet.ok) throw new Error(JSON.stringify(fleet.problems));
-  const askedMs = wallNowMs() - calledMs;
+  const requestedMs = wallNowMs() - calledMs;
   const folders = fleet.value.instances.map(({ id }) => join(folder, id));
-  const times = await untilUp(folders).finally(() => endAll(components, fleet.value, folder));
+  const times = await untilUp(folders).finally(() => terminateAll(components, fleet.value, folder));
   const wallS = (Math.max(...times.map(({ upMs }) => upMs)) - calledMs) / 1000;
   const slowestS = Math.max(...times.map(({ beganMs, upMs }) => upMs - beganMs)) / 1000;
-  out(`${times.length} instances requested in ${askedMs} ms, at most ${inFlightMax()} calls in flight; all up after ${wallS.toFixed(2)} s`);
+  out(
+    `${times.length} instances requested in ${requestedMs} ms, at most ${inFlightMax()} calls in flight; all up after ${wallS.toFixed(2)} s`,
+  );
   if (inFlightMax() > PARTS) throw new Error(`${inFlightMax()} calls in flight for ${PARTS} parts`);
   return { figure: wallS, unit: 's', baseline: slowestS, reach: 1.3, reachIs: 'ratio', better: 'lower' };
 }

@@ -14,8 +14,19 @@ import type { Summary } from '../../node/report/summary-types.ts';
 import { decodeWindow } from '../../node/report/window-codec.ts';
 import { RUN_FILES, readWindows } from '../../node/runtime/run-folder.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
-import { type BridgeLab, openBridgeLab } from './kit/bridge-lab.ts';
-import { kill, pidOf, rootPath, type Started, type SwarmKit, sleep, statusOf, ticketOf, until, withSwarmKit } from './kit/swarm-kit.ts';
+import { type BridgeNetwork, openBridgeNetwork } from './kit/bridge-lab.ts';
+import {
+  type HarnessProcess,
+  kill,
+  pidOf,
+  rootPath,
+  type SwarmHarness,
+  sleep,
+  statusOf,
+  ticketOf,
+  until,
+  withSwarmHarness,
+} from './kit/swarm-kit.ts';
 
 export const about = 'requests served by the target that the report neither counts nor explains, after each kind of loss';
 
@@ -40,8 +51,8 @@ shards: { endpoints: 6 }
 `;
 
 interface Stage {
-  readonly kit: SwarmKit;
-  readonly lab: BridgeLab;
+  readonly kit: SwarmHarness;
+  readonly lab: BridgeNetwork;
   readonly folderOf: (machine: number) => string;
   /** Restarts this machine's node with the same data folder. */
   readonly restart: (machine: number) => void;
@@ -50,7 +61,7 @@ interface Stage {
 interface Loss {
   readonly title: string;
   /** Injects the loss. Called after the load has run for a few seconds. */
-  readonly strike: (stage: Stage) => Promise<void>;
+  readonly inject: (stage: Stage) => Promise<void>;
 }
 
 const childrenOf = (pid: number): number[] =>
@@ -65,21 +76,21 @@ async function loadCoordinator({ folderOf }: Stage): Promise<number> {
 }
 
 const LOSSES: readonly Loss[] = [
-  { title: 'nothing', strike: async () => {} },
-  { title: 'a node, by kill -9', strike: async ({ folderOf }) => kill(pidOf(folderOf(2))) },
-  { title: 'a worker, by kill -9', strike: async ({ folderOf }) => kill(childrenOf(pidOf(folderOf(2)))[0] ?? 0) },
+  { title: 'nothing', inject: async () => {} },
+  { title: 'a node, by kill -9', inject: async ({ folderOf }) => kill(pidOf(folderOf(2))) },
+  { title: 'a worker, by kill -9', inject: async ({ folderOf }) => kill(childrenOf(pidOf(folderOf(2)))[0] ?? 0) },
   {
     title: 'a node, by kill -9, which is then restarted',
-    async strike({ folderOf, restart }) {
+    async inject({ folderOf, restart }) {
       kill(pidOf(folderOf(2)));
       await sleep(500);
       restart(2);
     },
   },
-  { title: 'the coordinator, by kill -9', strike: async ({ folderOf }) => kill(pidOf(folderOf(SEED))) },
+  { title: 'the coordinator, by kill -9', inject: async ({ folderOf }) => kill(pidOf(folderOf(SEED))) },
   {
     title: 'the coordinator, and then its successor, which has load',
-    async strike(stage) {
+    async inject(stage) {
       kill(pidOf(stage.folderOf(SEED)));
       const successor = await loadCoordinator(stage);
       await sleep(6_000);
@@ -88,13 +99,13 @@ const LOSSES: readonly Loss[] = [
   },
   {
     title: 'the link of a node, for 6 s',
-    async strike({ lab }) {
+    async inject({ lab }) {
       lab.cut(2, TARGET_PORT);
       await sleep(6_000);
       lab.heal(2);
     },
   },
-  { title: 'the link of a node, permanently', strike: async ({ lab }) => lab.cut(2, TARGET_PORT) },
+  { title: 'the link of a node, permanently', inject: async ({ lab }) => lab.cut(2, TARGET_PORT) },
 ];
 
 interface Span {
@@ -178,12 +189,12 @@ function accountFor(folder: string, stage: Stage, servedLines: string): Account 
     const own = byNode.get(node) ?? { windows: [], seen: new Set(), reported: 0 };
     const gaps = summary.integrity.gaps.filter((gap) => gap.node === node);
     const rest = unexplainedOf(servedMs, own, gaps);
-    const told = gaps
+    const gapsText = gaps
       .map(({ from, to, seconds, isPart }) => `${isPart ? 'a part of ' : ''}windows ${from} to ${to ?? 'its end'}, ${seconds ?? '?'} s`)
       .join('; ');
     if (servedMs.length !== own.reported || gaps.length > 0)
       out(
-        `    machine ${labels.machine}: served ${servedMs.length}, reported ${own.reported}, missing: ${told || 'nothing'}; unexplained ${rest}`,
+        `    machine ${labels.machine}: served ${servedMs.length}, reported ${own.reported}, missing: ${gapsText || 'nothing'}; unexplained ${rest}`,
       );
     all += servedMs.length;
     reported += own.reported;
@@ -211,7 +222,7 @@ async function reportFolder({ folderOf }: Stage): Promise<string> {
   throw new Error('no node has a report of the whole swarm');
 }
 
-async function lose(kit: SwarmKit, lab: BridgeLab, { title, strike }: Loss, index: number): Promise<Account> {
+async function runLoss(kit: SwarmHarness, lab: BridgeNetwork, { title, inject }: Loss, index: number): Promise<Account> {
   out(`${title}:`);
   const folder = join(kit.folder, `loss-${index}`);
   const folderOf = (machine: number): string => join(folder, `machine-${machine}`);
@@ -227,15 +238,15 @@ async function lose(kit: SwarmKit, lab: BridgeLab, { title, strike }: Loss, inde
     inside: lab.inside(SEED),
   });
   const ticket = await ticketOf(seed);
-  const started: Started[] = [seed];
+  const started: HarnessProcess[] = [seed];
   const joinAs = (machine: number): void => {
-    const words = ['join', '--label', `machine=${machine}`, '--workers', '2', '--cores', '0.5', ...common(machine)];
-    started.push(kit.start(words, { ticket, inside: lab.inside(machine) }));
+    const args = ['join', '--label', `machine=${machine}`, '--workers', '2', '--cores', '0.5', ...common(machine)];
+    started.push(kit.start(args, { ticket, inside: lab.inside(machine) }));
   };
   for (let machine = 1; machine <= NODES; machine++) joinAs(machine);
   const stage: Stage = { kit, lab, folderOf, restart: joinAs };
   await until('the load is running', async () => (((await statusOf(folderOf(SEED)))?.sinceT0Ms ?? 0) > 8_000 ? true : null), started);
-  await strike(stage);
+  await inject(stage);
   await Promise.all(started.map(({ ended }) => ended));
   kill(target.pid, 'SIGTERM');
   await target.ended;
@@ -246,11 +257,11 @@ async function lose(kit: SwarmKit, lab: BridgeLab, { title, strike }: Loss, inde
 }
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
-  const lab = openBridgeLab(SEED);
+  const lab = openBridgeNetwork(SEED);
   try {
     const accounts: Account[] = [];
-    await withSwarmKit(async (kit) => {
-      for (const [index, loss] of (quick ? LOSSES.slice(1, 2) : LOSSES).entries()) accounts.push(await lose(kit, lab, loss, index));
+    await withSwarmHarness(async (kit) => {
+      for (const [index, loss] of (quick ? LOSSES.slice(1, 2) : LOSSES).entries()) accounts.push(await runLoss(kit, lab, loss, index));
     });
     const figure = accounts.reduce((sum, { unexplained }) => sum + unexplained, 0);
     const baseline = accounts.reduce((sum, { served, reported }) => sum + Math.abs(served - reported), 0);

@@ -10,11 +10,11 @@ import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { measureDeltas } from './media/deltas.ts';
 import { METRICS } from './media/engine-load.ts';
-import { describeCores, HOST, type Lab, type Program, sleep, withLab } from './media/lab.ts';
+import { type BenchHarness, type BenchProcess, describeCores, HOST, sleep, withBenchHarness } from './media/lab.ts';
 import { LATENESS_MS_MAX } from './media/ladder.ts';
-import { figuresOf } from './media/parse.ts';
+import { parseNumbers } from './media/parse.ts';
 import { alternate, type Contender } from './media/rounds.ts';
-import { requireStanding, startSipWorker } from './media/sip-worker.ts';
+import { requireCallsEstablished, startSipWorker } from './media/sip-worker.ts';
 import { requireSipp, startUacWithAudio, startUas } from './media/sipp.ts';
 
 export const about = 'calls with two-way audio that one core sustains with statistics, against SIPp with rtp_stream';
@@ -29,36 +29,44 @@ const LOADS = [500, 1_000, 2_000];
 const LOADS_QUICK = [1_000];
 
 /** One generator's measurement at steady state. */
-interface Swing {
+interface SteadyResult {
   readonly cores: number;
   readonly words: string;
 }
 
 interface Peer {
-  readonly uas: Program;
-  readonly echo: Program;
+  readonly uas: BenchProcess;
+  readonly echo: BenchProcess;
   /** Returns the echo's counters since the previous call. */
-  readonly look: () => Promise<Record<'packets' | 'latenessMsP50' | 'latenessMsP99' | 'dropsEver', number>>;
+  readonly readCounters: () => Promise<Record<'packets' | 'latenessMsP50' | 'latenessMsP99' | 'dropsEver', number>>;
 }
 
-async function startPeer(lab: Lab): Promise<Peer> {
+async function startPeer(lab: BenchHarness): Promise<Peer> {
   const echo = lab.baseline('echo', 'peer', [HOST, ECHO_PORT, 1]);
   await echo.line();
   const uas = await startUas(lab, UAS_PORT, ECHO_PORT);
   return {
     uas,
     echo,
-    async look() {
+    async readCounters() {
       echo.child.stdin?.write('\n');
-      return figuresOf(await echo.line(), ['packets', 'latenessMsP50', 'latenessMsP99', 'dropsEver']);
+      return parseNumbers(await echo.line(), ['packets', 'latenessMsP50', 'latenessMsP99', 'dropsEver']);
     },
   };
 }
 
-const seen = ({ packets, latenessMsP50, latenessMsP99, dropsEver }: Awaited<ReturnType<Peer['look']>>, seconds: number): string =>
+const describeEcho = (
+  { packets, latenessMsP50, latenessMsP99, dropsEver }: Awaited<ReturnType<Peer['readCounters']>>,
+  seconds: number,
+): string =>
   `echo saw ${(packets / seconds).toFixed(0)} packets/s, behind their grid p50 ${latenessMsP50} p99 ${latenessMsP99} ms, ${dropsEver} dropped`;
 
-async function ours(lab: Lab, calls: number, seconds: number, localPorts: 'shared' | 'own'): Promise<Swing & { latenessMsP99: number }> {
+async function ours(
+  lab: BenchHarness,
+  calls: number,
+  seconds: number,
+  localPorts: 'shared' | 'own',
+): Promise<SteadyResult & { latenessMsP99: number }> {
   const peer = await startPeer(lab);
   const program = await startSipWorker(lab, {
     calls,
@@ -69,54 +77,54 @@ async function ours(lab: Lab, calls: number, seconds: number, localPorts: 'share
     localPorts,
   });
   await sleep(RAMP_S * 1000 + SETTLE_MS);
-  await peer.look();
+  await peer.readCounters();
   const span = await measureDeltas(program, seconds);
-  const echoed = await peer.look();
+  const echoed = await peer.readCounters();
   for (const each of [program, peer.uas, peer.echo]) await each.stop('SIGKILL');
   const { tally, elapsedMs } = span;
-  requireStanding(tally, calls);
+  requireCallsEstablished(tally, calls);
   const cores = (span.cpuSeconds * 1000) / elapsedMs;
   const latenessMsP99 = tally.percentile(METRICS.sendLateness, 99);
   const lost = tally.rate(METRICS.lost);
   const words =
     `${calls} calls at ${cores.toFixed(3)} core, late p99 ${latenessMsP99.toFixed(2)} ms, received ${tally.sum(METRICS.packetsReceived)} lost ${lost.pass}, ` +
-    `tainted ${span.deltasTainted}/${span.deltas}, ${(span.residentBytes / 1e6).toFixed(0)} MB; ${seen(echoed, elapsedMs / 1000)}`;
+    `tainted ${span.deltasTainted}/${span.deltas}, ${(span.residentBytes / 1e6).toFixed(0)} MB; ${describeEcho(echoed, elapsedMs / 1000)}`;
   return { cores, words, latenessMsP99 };
 }
 
-async function sipp(lab: Lab, calls: number, seconds: number): Promise<Swing> {
+async function sipp(lab: BenchHarness, calls: number, seconds: number): Promise<SteadyResult> {
   const peer = await startPeer(lab);
   const holdMs = RAMP_S * 1000 + SETTLE_MS + seconds * 1000 + 30_000;
   const uac = startUacWithAudio(lab, { uasPort: UAS_PORT, port: UAC_PORT, rate: calls / RAMP_S, calls, holdMs });
   await sleep(RAMP_S * 1000 + SETTLE_MS);
-  await peer.look();
+  await peer.readCounters();
   const startMs = performance.now();
   const startCpu = uac.cpuSeconds();
   await sleep(seconds * 1000);
   const elapsedMs = performance.now() - startMs;
   const cpuSeconds = uac.cpuSeconds() - startCpu;
-  const echoed = await peer.look();
+  const echoed = await peer.readCounters();
   for (const each of [uac, peer.uas, peer.echo]) await each.stop('SIGKILL');
   const cores = (cpuSeconds * 1000) / elapsedMs;
-  return { cores, words: `${calls} calls at ${cores.toFixed(3)} core; ${seen(echoed, elapsedMs / 1000)}` };
+  return { cores, words: `${calls} calls at ${cores.toFixed(3)} core; ${describeEcho(echoed, elapsedMs / 1000)}` };
 }
 
-function contender(name: string, calls: number, swing: () => Promise<Swing>): Contender {
+function contender(name: string, calls: number, measure: () => Promise<SteadyResult>): Contender {
   return {
     name,
     async run() {
-      const { cores, words } = await swing();
+      const { cores, words } = await measure();
       return { figure: calls / cores, words };
     },
   };
 }
 
 /** Runs decreasing fractions of the extrapolated count until p99 lateness is within the limit. */
-async function hold(lab: Lab, promised: number, seconds: number): Promise<void> {
-  for (const share of [0.95, 0.9, 0.8, 0.7, 0.6]) {
-    const calls = Math.floor((promised * share) / 50) * 50;
+async function verifyExtrapolation(lab: BenchHarness, extrapolated: number, seconds: number): Promise<void> {
+  for (const fraction of [0.95, 0.9, 0.8, 0.7, 0.6]) {
+    const calls = Math.floor((extrapolated * fraction) / 50) * 50;
     const { words, latenessMsP99 } = await ours(lab, calls, seconds, 'shared');
-    out(`  at ${(share * 100).toFixed(0)} % of the extrapolation: ${words}`);
+    out(`  at ${(fraction * 100).toFixed(0)} % of the extrapolation: ${words}`);
     if (latenessMsP99 <= LATENESS_MS_MAX) return;
   }
 }
@@ -125,7 +133,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
   const [rounds, seconds] = quick ? [1, 4] : [3, 8];
   out(`${describeCores()}; a ${RAMP_S} s ramp, then measured; both call SIPp's uas, media to echo.c`);
-  return withLab(async (lab) => {
+  return withBenchHarness(async (lab) => {
     const results: [number, number][] = [];
     // One port per call costs more. Loads above its own extrapolation are skipped, because calls that go silent measure
     // nothing.
@@ -141,7 +149,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       results.push([figure, baseline]);
     }
     const [figure, baseline] = results.at(-1)!;
-    if (!quick) await hold(lab, figure, seconds);
+    if (!quick) await verifyExtrapolation(lab, figure, seconds);
     return { figure, unit: 'calls/core', baseline, reach: 1.5, reachIs: 'ratio', better: 'higher' };
   });
 }

@@ -7,39 +7,41 @@
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
-import { describeCores, withLab } from './media/lab.ts';
-import { isFull, isHeld, ladderRow, ladderTitle, runStep, type Step } from './media/ladder.ts';
+import { describeCores, withBenchHarness } from './media/lab.ts';
+import { isSaturated, isSustained, type LadderStep, ladderRow, ladderTitle, runStep } from './media/ladder.ts';
 
 export const about = "endpoints at 230 kbit/s each way that one core sustains with statistics, against the old stack's 7.5";
 
-const DECK_ENDPOINTS_PER_CORE = 7.5;
-const REACH = 1_500;
+const BASELINE_ENDPOINTS_PER_CORE = 7.5;
+const GOAL = 1_500;
 const STEPS = [500, 1_000, 1_500, 1_750, 2_000, 2_250, 2_500, 3_000];
 const STEPS_QUICK = [750, 1_500];
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const seconds = quick ? 4 : 8;
   out(`${describeCores()}; media both ways against echo.c, one shared local port`);
-  const steps = await withLab(async (lab) => {
-    const done: Step[] = [];
+  const steps = await withBenchHarness(async (lab) => {
+    const done: LadderStep[] = [];
     out(ladderTitle());
     for (const endpoints of quick ? STEPS_QUICK : STEPS) {
       const step = await runStep(lab, endpoints, seconds);
       done.push(step);
       out(ladderRow(step));
-      if (isFull(step)) break;
+      if (isSaturated(step)) break;
     }
     return done;
   });
-  const held = steps.filter(isHeld).at(-1);
-  if (held === undefined) out('not even the first step was sustained');
+  const sustained = steps.filter(isSustained).at(-1);
+  if (sustained === undefined) out('not even the first step was sustained');
   else
-    out(`extrapolated from the CPU usage at ${held.endpoints} endpoints, a core would sustain ${(held.endpoints / held.cores).toFixed(0)}`);
+    out(
+      `extrapolated from the CPU usage at ${sustained.endpoints} endpoints, a core would sustain ${(sustained.endpoints / sustained.cores).toFixed(0)}`,
+    );
   return {
-    figure: held?.endpoints ?? 0,
+    figure: sustained?.endpoints ?? 0,
     unit: 'endpoints/core',
-    baseline: DECK_ENDPOINTS_PER_CORE,
-    reach: REACH,
+    baseline: BASELINE_ENDPOINTS_PER_CORE,
+    reach: GOAL,
     better: 'higher',
   };
 }

@@ -7,8 +7,8 @@
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
-import { describeCores, withLab } from './media/lab.ts';
-import { isFull, isHeld, ladderRow, ladderTitle, runStep, type Step } from './media/ladder.ts';
+import { describeCores, withBenchHarness } from './media/lab.ts';
+import { isSaturated, isSustained, type LadderStep, ladderRow, ladderTitle, runStep } from './media/ladder.ts';
 import { fitLine } from './media/parse.ts';
 
 export const about = 'CPU, lateness and memory at 100 to 4,000 endpoints with media: linear until the core saturates, tainted from then on';
@@ -17,14 +17,14 @@ const STEPS = [100, 500, 1_000, 2_000, 4_000];
 const STEPS_QUICK = [100, 500, 1_500];
 const REFERENCE = 500;
 /** Up to 10% more CPU per endpoint than at 500 still counts as linear on a shared machine. */
-const REACH = 1.1;
+const GOAL_RATIO = 1.1;
 
-const cpuEach = ({ cores, endpoints }: Step): number => cores / endpoints;
+const cpuEach = ({ cores, endpoints }: LadderStep): number => cores / endpoints;
 
-function describeLine(held: readonly Step[]): void {
-  if (held.length < 2) return;
-  const cpu = fitLine(held.map(({ endpoints, cores }) => [endpoints, cores]));
-  const memory = fitLine(held.map(({ endpoints, span }) => [endpoints, span.residentBytes]));
+function describeLine(sustained: readonly LadderStep[]): void {
+  if (sustained.length < 2) return;
+  const cpu = fitLine(sustained.map(({ endpoints, cores }) => [endpoints, cores]));
+  const memory = fitLine(sustained.map(({ endpoints, span }) => [endpoints, span.residentBytes]));
   out(
     `before saturation: ${(cpu.slope * 1e6).toFixed(0)} us of CPU per second and endpoint (R2 ${cpu.rSquared.toFixed(4)}), ` +
       `${(memory.slope / 1000).toFixed(1)} kB per endpoint (R2 ${memory.rSquared.toFixed(4)}) above ${(memory.intercept / 1e6).toFixed(0)} MB`,
@@ -34,8 +34,8 @@ function describeLine(held: readonly Step[]): void {
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const seconds = quick ? 3 : 10;
   out(`${describeCores()}; media both ways against echo.c, one shared local port`);
-  const steps = await withLab(async (lab) => {
-    const done: Step[] = [];
+  const steps = await withBenchHarness(async (lab) => {
+    const done: LadderStep[] = [];
     out(ladderTitle());
     for (const endpoints of quick ? STEPS_QUICK : STEPS) {
       const step = await runStep(lab, endpoints, seconds);
@@ -44,14 +44,20 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     }
     return done;
   });
-  const held = steps.filter(isHeld);
-  describeLine(held);
-  const unmarked = steps.filter((step) => isFull(step) && step.span.deltasTainted === 0);
-  if (unmarked.length > 0)
-    throw new Error(`saturated without a tainted window at ${unmarked.map(({ endpoints }) => endpoints).join(', ')} endpoints`);
-  const reference = held.find(({ endpoints }) => endpoints === REFERENCE);
-  const largest = held.at(-1);
+  const sustained = steps.filter(isSustained);
+  describeLine(sustained);
+  const untainted = steps.filter((step) => isSaturated(step) && step.span.deltasTainted === 0);
+  if (untainted.length > 0)
+    throw new Error(`saturated without a tainted window at ${untainted.map(({ endpoints }) => endpoints).join(', ')} endpoints`);
+  const reference = sustained.find(({ endpoints }) => endpoints === REFERENCE);
+  const largest = sustained.at(-1);
   if (reference === undefined || largest === undefined) throw new Error(`${REFERENCE} endpoints were too many for this core`);
   out(`largest sustained count: ${largest.endpoints}`);
-  return { figure: cpuEach(largest) / cpuEach(reference), unit: 'CPU/endpoint to that at 500', baseline: 1, reach: REACH, better: 'lower' };
+  return {
+    figure: cpuEach(largest) / cpuEach(reference),
+    unit: 'CPU/endpoint to that at 500',
+    baseline: 1,
+    reach: GOAL_RATIO,
+    better: 'lower',
+  };
 }

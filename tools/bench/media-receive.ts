@@ -10,8 +10,8 @@ import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { measureDeltas } from './media/deltas.ts';
 import { METRICS, startEngineLoad } from './media/engine-load.ts';
-import { describeCores, HOST, type Lab, sleep, withLab } from './media/lab.ts';
-import { figuresOf } from './media/parse.ts';
+import { type BenchHarness, describeCores, HOST, sleep, withBenchHarness } from './media/lab.ts';
+import { parseNumbers } from './media/parse.ts';
 import { alternate, type Contender } from './media/rounds.ts';
 
 export const about = 'RTP packets received with full statistics per CPU-second against C with recvmmsg that only counts';
@@ -29,7 +29,7 @@ const WARM_UP_MS = 1_500;
 
 const rateName = (rate: number): string => (rate === 0 ? 'flat out' : `${rate / 1000}k/s`);
 
-function engine(lab: Lab, seconds: number, rate: number): Contender {
+function engine(lab: BenchHarness, seconds: number, rate: number): Contender {
   return {
     name: `quilt engine, ${rateName(rate)}`,
     async run() {
@@ -57,7 +57,7 @@ function engine(lab: Lab, seconds: number, rate: number): Contender {
   };
 }
 
-function baseline(lab: Lab, seconds: number, rate: number, gatherUs: number): Contender {
+function baseline(lab: BenchHarness, seconds: number, rate: number, gatherUs: number): Contender {
   return {
     name: `C${gatherUs > 0 ? ', batching' : ''}, ${rateName(rate)}`,
     async run() {
@@ -66,7 +66,7 @@ function baseline(lab: Lab, seconds: number, rate: number, gatherUs: number): Co
       const sender = lab.baseline('send', 'peer', [HOST, SOURCE_PORT, PORT, 1, STREAMS, seconds, rate]);
       await sender.line((seconds + 10) * 1000);
       await receiver.stop();
-      const { packets, cpuSeconds, drops } = figuresOf(await receiver.line(), ['packets', 'cpuSeconds', 'drops']);
+      const { packets, cpuSeconds, drops } = parseNumbers(await receiver.line(), ['packets', 'cpuSeconds', 'drops']);
       const words = `${(packets / seconds).toFixed(0)} per second at ${(cpuSeconds / seconds).toFixed(2)} core, ${drops} dropped`;
       return { figure: packets / cpuSeconds, words };
     },
@@ -76,7 +76,7 @@ function baseline(lab: Lab, seconds: number, rate: number, gatherUs: number): Co
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds] = quick ? [1, 2] : [5, 6];
   out(`${STREAMS} streams to one port; ${describeCores()}`);
-  const pairs = await withLab(async (lab) => {
+  const pairs = await withBenchHarness(async (lab) => {
     const contenders = RATES.flatMap((rate) => [
       engine(lab, seconds, rate),
       baseline(lab, seconds, rate, 0),

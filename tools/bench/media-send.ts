@@ -9,8 +9,8 @@ import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { measureDeltas } from './media/deltas.ts';
 import { METRICS, startEngineLoad } from './media/engine-load.ts';
-import { describeCores, HOST, type Lab, type Program, sleep, withLab } from './media/lab.ts';
-import { figuresOf } from './media/parse.ts';
+import { type BenchHarness, type BenchProcess, describeCores, HOST, sleep, withBenchHarness } from './media/lab.ts';
+import { parseNumbers } from './media/parse.ts';
 import { alternate, type Contender } from './media/rounds.ts';
 
 export const about = 'RTP packets sent per CPU-second by the packet engine against C with sendmmsg';
@@ -21,20 +21,20 @@ const PORTS = 4;
 const IDLE_S = 30;
 const WARM_UP_MS = 2_000;
 
-async function startSink(lab: Lab): Promise<Program> {
+async function startSink(lab: BenchHarness): Promise<BenchProcess> {
   const sink = lab.baseline('receive', 'peer', [HOST, PORT, PORTS, IDLE_S, 0]);
   await sink.line();
   return sink;
 }
 
 /** Stops the sink and describes the fraction of packets that it drained. */
-async function sinkWords(sink: Program): Promise<string> {
+async function describeSink(sink: BenchProcess): Promise<string> {
   await sink.stop();
-  const { packets, drops } = figuresOf(await sink.line(), ['packets', 'drops']);
+  const { packets, drops } = parseNumbers(await sink.line(), ['packets', 'drops']);
   return `${((100 * packets) / (packets + drops)).toFixed(1)} % drained`;
 }
 
-function engine(lab: Lab, seconds: number): Contender {
+function engine(lab: BenchHarness, seconds: number): Contender {
   return {
     name: 'quilt engine',
     async run() {
@@ -55,21 +55,21 @@ function engine(lab: Lab, seconds: number): Contender {
       await program.stop('SIGKILL');
       const sent = tally.sum(METRICS.packetsSent);
       const lateMs = tally.percentile(METRICS.sendLateness, 99);
-      const words = `${network}, ${((sent * 1000) / elapsedMs).toFixed(0)} per second at ${((cpuSeconds * 1000) / elapsedMs).toFixed(2)} core, lateness p99 ${lateMs.toFixed(1)} ms, ${await sinkWords(sink)}`;
+      const words = `${network}, ${((sent * 1000) / elapsedMs).toFixed(0)} per second at ${((cpuSeconds * 1000) / elapsedMs).toFixed(2)} core, lateness p99 ${lateMs.toFixed(1)} ms, ${await describeSink(sink)}`;
       return { figure: sent / cpuSeconds, words };
     },
   };
 }
 
-function baseline(lab: Lab, seconds: number, name: string, rate: number): Contender {
+function baseline(lab: BenchHarness, seconds: number, name: string, rate: number): Contender {
   return {
     name,
     async run() {
       const sink = await startSink(lab);
       const sender = lab.baseline('send', 'generator', [HOST, 0, PORT, PORTS, STREAMS, seconds, rate]);
-      const figures = figuresOf(await sender.line(), ['packets', 'cpuSeconds', 'seconds']);
-      const words = `${(figures.packets / figures.seconds).toFixed(0)} per second at ${(figures.cpuSeconds / figures.seconds).toFixed(2)} core, ${await sinkWords(sink)}`;
-      return { figure: figures.packets / figures.cpuSeconds, words };
+      const counters = parseNumbers(await sender.line(), ['packets', 'cpuSeconds', 'seconds']);
+      const words = `${(counters.packets / counters.seconds).toFixed(0)} per second at ${(counters.cpuSeconds / counters.seconds).toFixed(2)} core, ${await describeSink(sink)}`;
+      return { figure: counters.packets / counters.cpuSeconds, words };
     },
   };
 }
@@ -77,7 +77,7 @@ function baseline(lab: Lab, seconds: number, name: string, rate: number): Conten
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds] = quick ? [1, 4] : [5, 6];
   out(`${STREAMS} streams of 50 packets of 172 bytes per second to ${PORTS} ports of a reader; ${describeCores()}`);
-  return withLab(async (lab) => {
+  return withBenchHarness(async (lab) => {
     const contenders = [
       engine(lab, seconds),
       baseline(lab, seconds, 'C, flat out', 0),

@@ -18,14 +18,14 @@ const SIZES_QUICK = [6, 12];
 const IDLE_MS = 10_000;
 const IDLE_QUICK_MS = 3_000;
 const LIMIT_MS = 270_000;
-const REACH_S = 30;
+const GOAL_S = 30;
 
-const say = (text: string): void => void process.stdout.write(`${text}\n`);
+const print = (text: string): void => void process.stdout.write(`${text}\n`);
 const seconds = (ms: number): string => (ms / 1000).toFixed(1);
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const threads = Math.min(2, availableParallelism());
-  say(
+  print(
     `${threads} worker threads, loopback, one seed that coordinates as a witness; in-memory stores, mock workers, long leases and dial timeouts, paced joins`,
   );
   const runs: SwarmRun[] = [];
@@ -40,11 +40,11 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   // Every node must receive and verify every other node's entries, so on one machine the total work is at least
   // quadratic for any protocol.
   const squaredMs = smallest.convergedMs * (largest.nodes / smallest.nodes) ** 2;
-  say(
+  print(
     `baseline: the time of ${smallest.nodes} nodes times (${largest.nodes}/${smallest.nodes})^2 = ${seconds(squaredMs)} s, as for all-to-all communication`,
   );
-  const reach = (REACH_S * largest.nodes) / SIZES.at(-1)!;
-  if (quick) say(`quick: ${largest.nodes} nodes instead of 200, so the goal is ${reach} s instead of ${REACH_S}`);
+  const reach = (GOAL_S * largest.nodes) / SIZES.at(-1)!;
+  if (quick) print(`quick: ${largest.nodes} nodes instead of 200, so the goal is ${reach} s instead of ${GOAL_S}`);
   return {
     figure: largest.convergedMs / 1000,
     unit: `s at ${largest.nodes} nodes`,
@@ -57,11 +57,11 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
 function describeTimes(run: SwarmRun): void {
   const steps = Object.entries(run.milestones).map(([name, ms]) => `${name} ${seconds(ms)}`);
   const load = loadavg()[0]?.toFixed(1);
-  say(
+  print(
     `${run.nodes} nodes: one log of ${run.entries} entries (${kilobytes(run.logBytes)} kB), ${run.shards} shards, ${run.endpoints} endpoints claimed ` +
       `${seconds(run.convergedMs)} s after the last hello; CPU ${seconds(run.cpuMs)} s, load average ${load}`,
   );
-  say(`   s from the last hello: ${steps.join(', ')}`);
+  print(`   s from the last hello: ${steps.join(', ')}`);
 }
 
 const kilobytes = (bytes: number): string => (bytes / 1000).toFixed(0);
@@ -79,8 +79,8 @@ const wireBytes = (each: MeshCounters): number => each.wireInBytes + each.wireOu
 
 /** Message counts are those of the node itself. Messages that gossipsub relays appear only in the wire bytes. */
 function describeCosts(runs: readonly SwarmRun[]): void {
-  say('traffic of an ordinary node, sent and received, from its start until the logs converge:');
-  say('  nodes  connections  gossip msgs  direct msgs  msgs/entry     kB  kB/log kB  wire kB/log kB');
+  print('traffic of an ordinary node, sent and received, from its start until the logs converge:');
+  print('  nodes  connections  gossip msgs  direct msgs  msgs/entry     kB  kB/log kB  wire kB/log kB');
   for (const { nodes, forming, entries, logBytes } of runs) {
     const mean = (value: (each: MeshCounters) => number): number => ordinary(forming, value);
     const columns = [
@@ -92,21 +92,21 @@ function describeCosts(runs: readonly SwarmRun[]): void {
     ];
     const widths = [7, 13, 13, 13, 12];
     const perLog = [mean(bytes) / 1000, mean(bytes) / logBytes, mean(wireBytes) / logBytes];
-    say(table([...columns, ...perLog], [...widths, 7, 11, 16], [0, 1, 0, 0, 2, 0, 2, 2]));
+    print(table([...columns, ...perLog], [...widths, 7, 11, 16], [0, 1, 0, 0, 2, 0, 2, 2]));
   }
-  say('traffic per second in the formed swarm (heartbeats, status reports, windows, digests):');
-  say('  nodes  node: gossip msgs  direct msgs   bytes  wire bytes   coordinator: direct msgs   bytes');
+  print('traffic per second in the formed swarm (heartbeats, status reports, windows, digests):');
+  print('  nodes  node: gossip msgs  direct msgs   bytes  wire bytes   coordinator: direct msgs   bytes');
   for (const { nodes, idlePerS } of runs) {
     const mean = (value: (each: MeshCounters) => number): number => ordinary(idlePerS, value);
     const [coordinator] = idlePerS as [MeshCounters];
     const columns = [nodes, mean(gossip), mean(direct), mean(bytes), mean(wireBytes), direct(coordinator), bytes(coordinator)];
-    say(table(columns, [7, 19, 13, 8, 12, 27, 8], [0, 2, 2, 0, 0, 0, 0]));
+    print(table(columns, [7, 19, 13, 8, 12, 27, 8], [0, 2, 2, 0, 0, 0, 0]));
   }
-  say('traffic of the coordinator until the logs converge:');
-  say('  nodes  direct msgs/node  kB/node');
+  print('traffic of the coordinator until the logs converge:');
+  print('  nodes  direct msgs/node  kB/node');
   for (const { nodes, forming } of runs) {
     const [coordinator] = forming as [MeshCounters];
-    say(table([nodes, direct(coordinator) / (nodes - 1), bytes(coordinator) / (nodes - 1) / 1000], [7, 18, 9], [0, 0, 0]));
+    print(table([nodes, direct(coordinator) / (nodes - 1), bytes(coordinator) / (nodes - 1) / 1000], [7, 18, 9], [0, 0, 0]));
   }
 }
 

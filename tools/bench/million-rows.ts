@@ -12,15 +12,15 @@ import { finished } from 'node:stream/promises';
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
-import { kill, pidOf, type SwarmKit, statusOf, until, withSwarmKit } from './kit/swarm-kit.ts';
+import { kill, pidOf, type SwarmHarness, statusOf, until, withSwarmHarness } from './kit/swarm-kit.ts';
 
 export const about = 'startup time and memory with a CSV of a million unique rows on two nodes, compared with 1,000 rows';
 
 const ROWS = 1_000_000;
 const ROWS_BASELINE = 1_000;
 const NODES = 2;
-const FORMED_S_REACH = 15;
-const MEMORY_MB_REACH = 300;
+const FORMED_S_GOAL = 15;
+const MEMORY_MB_GOAL = 300;
 const BYTES_PER_MB = 1e6;
 const LINES_PER_WRITE = 10_000;
 
@@ -63,7 +63,7 @@ function peakMb(pid: number): number {
   return (Number(found?.[1] ?? Number.NaN) * 1024) / BYTES_PER_MB;
 }
 
-async function measure(kit: SwarmKit, url: string, count: number): Promise<Measured> {
+async function measure(kit: SwarmHarness, url: string, count: number): Promise<Measured> {
   await writeRows(join(kit.folder, 'people.csv'), count);
   const runs = join(kit.folder, `runs-${count}`);
   const flags = ['--nodes', String(NODES), '--workers', '1', '--run-folder', runs, '--quiet', '--no-color'];
@@ -93,11 +93,13 @@ export async function bench(_options: BenchOptions): Promise<BenchResult> {
   await new Promise<void>((done) => target.listen(0, '127.0.0.1', done));
   const url = `http://127.0.0.1:${(target.address() as AddressInfo).port}`;
   try {
-    const [few, many] = await withSwarmKit(async (kit) => [await measure(kit, url, ROWS_BASELINE), await measure(kit, url, ROWS)] as const);
+    const [few, many] = await withSwarmHarness(
+      async (kit) => [await measure(kit, url, ROWS_BASELINE), await measure(kit, url, ROWS)] as const,
+    );
     const memory = Math.max(many.seedMb, many.nodeMb);
-    if (many.formedS / FORMED_S_REACH > memory / MEMORY_MB_REACH)
-      return { figure: many.formedS, unit: 's', baseline: few.formedS, reach: FORMED_S_REACH, better: 'lower' };
-    return { figure: memory, unit: 'MB', baseline: Math.max(few.seedMb, few.nodeMb), reach: MEMORY_MB_REACH, better: 'lower' };
+    if (many.formedS / FORMED_S_GOAL > memory / MEMORY_MB_GOAL)
+      return { figure: many.formedS, unit: 's', baseline: few.formedS, reach: FORMED_S_GOAL, better: 'lower' };
+    return { figure: memory, unit: 'MB', baseline: Math.max(few.seedMb, few.nodeMb), reach: MEMORY_MB_GOAL, better: 'lower' };
   } finally {
     target.closeAllConnections();
     target.close();

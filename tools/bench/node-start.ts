@@ -8,12 +8,12 @@ import { join } from 'node:path';
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { out } from '../../node/adapters/terminal.ts';
 import { type BenchOptions, type BenchResult, quantile } from '../bench-kit.ts';
-import { kill, type SwarmKit, sleep, sourceEntry, statusOf, ticketOf, until, withSwarmKit } from './kit/swarm-kit.ts';
+import { kill, type SwarmHarness, sleep, sourceEntry, statusOf, ticketOf, until, withSwarmHarness } from './kit/swarm-kit.ts';
 
 export const about = 'time from node start until the seed sees its hello, and memory of an idle node; the bundle compared with the sources';
 
-const START_S_REACH = 1.5;
-const MEMORY_MB_REACH = 110;
+const START_S_GOAL = 1.5;
+const MEMORY_MB_GOAL = 110;
 const POLL_MS = 5;
 const BYTES_PER_MB = 1e6;
 
@@ -30,7 +30,14 @@ function megabytes(pid: number, file: string, field: string): number {
 }
 
 /** Starts one node, lets it join and idle for `idleMs`, and kills it. */
-async function measure(kit: SwarmKit, seedFolder: string, ticket: string, name: string, idleMs: number, entry?: string): Promise<Measured> {
+async function measure(
+  kit: SwarmHarness,
+  seedFolder: string,
+  ticket: string,
+  name: string,
+  idleMs: number,
+  entry?: string,
+): Promise<Measured> {
   const flags = ['--data', join(kit.folder, name), '--label', `name=${name}`, '--listen', '/ip4/127.0.0.1/tcp/0'];
   const node = kit.start(['join', ...flags], entry === undefined ? { ticket } : { ticket, entry });
   const isKnown = async (): Promise<true | null> => ((await statusOf(seedFolder))?.nodes.some((each) => each.name === name) ? true : null);
@@ -57,7 +64,7 @@ function show(title: string, each: readonly Measured[]): void {
   out(`${title.padEnd(8)} ${start}; ${memory}; PSS ${median(each, 'shareMb').toFixed(1)} MB; ${each.length} starts`);
 }
 
-async function measureBoth(kit: SwarmKit, rounds: number, idleMs: number): Promise<{ bundle: Measured[]; sources: Measured[] }> {
+async function measureBoth(kit: SwarmHarness, rounds: number, idleMs: number): Promise<{ bundle: Measured[]; sources: Measured[] }> {
   const bundle: Measured[] = [];
   const sources: Measured[] = [];
   for (let round = 0; round < rounds; round++) {
@@ -75,13 +82,13 @@ async function measureBoth(kit: SwarmKit, rounds: number, idleMs: number): Promi
 }
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
-  const { bundle, sources } = await withSwarmKit((kit) => measureBoth(kit, quick ? 2 : 5, quick ? 3_000 : 10_000));
+  const { bundle, sources } = await withSwarmHarness((kit) => measureBoth(kit, quick ? 2 : 5, quick ? 3_000 : 10_000));
   show('bundle', bundle);
   show('sources', sources);
   const start = worst(bundle, 'startS');
   const memory = worst(bundle, 'residentMb');
-  if (start / START_S_REACH > memory / MEMORY_MB_REACH) {
-    return { figure: start, unit: 's', baseline: worst(sources, 'startS'), reach: START_S_REACH, better: 'lower' };
+  if (start / START_S_GOAL > memory / MEMORY_MB_GOAL) {
+    return { figure: start, unit: 's', baseline: worst(sources, 'startS'), reach: START_S_GOAL, better: 'lower' };
   }
-  return { figure: memory, unit: 'MB', baseline: worst(sources, 'residentMb'), reach: MEMORY_MB_REACH, better: 'lower' };
+  return { figure: memory, unit: 'MB', baseline: worst(sources, 'residentMb'), reach: MEMORY_MB_GOAL, better: 'lower' };
 }

@@ -4,8 +4,8 @@
 // is 1/2048 of the value plus half a microsecond.
 
 import { createRng, type Rng } from '../../node/base/rng.ts';
-import { absorb, createAggregate } from '../../node/report/aggregate.ts';
-import { select } from '../../node/report/aggregate-read.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
+import { selectMetric } from '../../node/report/aggregate-read.ts';
 import { valueAtPercentile } from '../../node/report/histogram.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 import { decodeWindow, encodeWindow } from '../../node/report/window-codec.ts';
@@ -35,7 +35,7 @@ const DISTRIBUTIONS: Readonly<Record<string, (rng: Rng) => number>> = {
   microseconds: (rng) => 0.02 + 0.1 * exponential(rng),
 };
 
-function worstShare(draw: (rng: Rng) => number, seconds: number): number {
+function worstErrorRatio(draw: (rng: Rng) => number, seconds: number): number {
   const rng = createRng(1);
   const aggregate = createAggregate({ isWinner: () => true });
   const samples = new Float64Array(NODES * seconds * WINDOW_SAMPLES);
@@ -48,23 +48,23 @@ function worstShare(draw: (rng: Rng) => number, seconds: number): number {
     for (const value of values) trend.record(value);
     const { series } = statistics.snapshot();
     const window = decodeWindow(encodeWindow({ number, startMs: number * 1000, durationMs: 1000, series, errors: [], health, load: [] }));
-    if (window.ok) absorb(aggregate, `node-${node}`, window.value);
+    if (window.ok) addWindowToAggregate(aggregate, `node-${node}`, window.value);
   }
-  const merged = select(aggregate, 'http_req_duration', {});
+  const merged = selectMetric(aggregate, 'http_req_duration', {});
   if (merged?.kind !== 'trend' || merged.histogram.count !== samples.length) throw new Error('samples were lost');
   samples.sort();
-  const shares = PERCENTILES.map((percentile) => {
+  const ratios = PERCENTILES.map((percentile) => {
     const exact = samples[Math.round((percentile / 100) * samples.length) - 1]!;
     return Math.abs(valueAtPercentile(merged.histogram, percentile) - exact) / (exact / 2048 + 0.0005);
   });
-  return Math.max(...shares);
+  return Math.max(...ratios);
 }
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
-  const shares = Object.entries(DISTRIBUTIONS).map(([name, draw]) => {
-    const share = worstShare(draw, quick ? 5 : 30);
-    process.stdout.write(`${name}: ${share.toFixed(2)} of the bound\n`);
-    return share;
+  const ratios = Object.entries(DISTRIBUTIONS).map(([name, draw]) => {
+    const ratio = worstErrorRatio(draw, quick ? 5 : 30);
+    process.stdout.write(`${name}: ${ratio.toFixed(2)} of the bound\n`);
+    return ratio;
   });
-  return { figure: Math.max(...shares), unit: 'of the bound', baseline: null, reach: 1, better: 'lower' };
+  return { figure: Math.max(...ratios), unit: 'of the bound', baseline: null, reach: 1, better: 'lower' };
 }

@@ -9,7 +9,7 @@ import { type ComparedRun, compareRuns } from '../../node/report/compare-runs.ts
 import { isDifferent } from '../../node/report/view/differences.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { coverageOf } from './regression-power/coverage.ts';
-import { madeRun } from './regression-power/made-run.ts';
+import { syntheticRun } from './regression-power/made-run.ts';
 
 export const about = 'p95 regressions of 5% that compare detects in 200 simulated pairs, with at most 1 false alarm in 20';
 
@@ -29,7 +29,7 @@ const isAlarm = (pair: Pair): boolean => compareRuns(...pair).differences.some(i
 const isFound = (pair: Pair): boolean =>
   compareRuns(...pair).differences.some(({ key, verdict }) => key === 'http:buy p95' && verdict === 'worse');
 
-function shareOf(what: string, pairs: readonly Pair[], holds: (pair: Pair) => boolean): number {
+function rateOf(what: string, pairs: readonly Pair[], holds: (pair: Pair) => boolean): number {
   const { length } = pairs.filter(holds);
   const bare = pairs.filter(([first, second]) => holds([{ ...first, profile: null }, second]));
   out(`${what}: ${length} of ${pairs.length}; from summaries alone ${bare.length}`);
@@ -39,26 +39,26 @@ function shareOf(what: string, pairs: readonly Pair[], holds: (pair: Pair) => bo
 function checkCoverage(quick: boolean): void {
   const pairs = quick ? 100 : 1000;
   for (const { seconds, least } of COVERAGES_MIN) {
-    const shares = CORRELATIONS.map((correlation) => coverageOf(pairs, seconds, correlation));
-    const held = shares.map((share) => (100 * share).toFixed(1)).join(', ');
+    const coverages = CORRELATIONS.map((correlation) => coverageOf(pairs, seconds, correlation));
+    const held = coverages.map((coverage) => (100 * coverage).toFixed(1)).join(', ');
     out(
       `${seconds} s, correlation ${CORRELATIONS.join(', ')}: a 95% confidence interval contained the true value in ${held} % of ${pairs} pairs`,
     );
-    if (!quick && Math.min(...shares) < least) throw new Error(`the confidence intervals for runs of ${seconds} s are too narrow`);
+    if (!quick && Math.min(...coverages) < least) throw new Error(`the confidence intervals for runs of ${seconds} s are too narrow`);
   }
 }
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   checkCoverage(quick);
-  const firsts = Array.from({ length: quick ? PAIRS.quick : PAIRS.full }, (_, seed) => madeRun({ seed, seconds: 300 }));
-  const slower = firsts.map((first, index): Pair => [first, madeRun({ seed: 1000 + index, seconds: 300, slowerAt: () => 1.05 })]);
-  const same = firsts.map((first, index): Pair => [first, madeRun({ seed: 2000 + index, seconds: 300 })]);
-  const restlessRun = (seed: number): ComparedRun => madeRun({ seed, seconds: 60, wander: 0.1 });
-  const restless = firsts.map((_, index): Pair => [restlessRun(3000 + index), restlessRun(4000 + index)]);
-  const found = shareOf('5% slower, detected', slower, isFound);
+  const firsts = Array.from({ length: quick ? PAIRS.quick : PAIRS.full }, (_, seed) => syntheticRun({ seed, seconds: 300 }));
+  const slower = firsts.map((first, index): Pair => [first, syntheticRun({ seed: 1000 + index, seconds: 300, slowerAt: () => 1.05 })]);
+  const same = firsts.map((first, index): Pair => [first, syntheticRun({ seed: 2000 + index, seconds: 300 })]);
+  const noisyRun = (seed: number): ComparedRun => syntheticRun({ seed, seconds: 60, wander: 0.1 });
+  const noisy = firsts.map((_, index): Pair => [noisyRun(3000 + index), noisyRun(4000 + index)]);
+  const found = rateOf('5% slower, detected', slower, isFound);
   const alarms = [
-    shareOf('same build, false alarms', same, isAlarm),
-    shareOf('same build, short and noisy runs, false alarms', restless, isAlarm),
+    rateOf('same build, false alarms', same, isAlarm),
+    rateOf('same build, short and noisy runs, false alarms', noisy, isAlarm),
   ];
   if (!quick && Math.max(...alarms) > ALARMS_MAX) throw new Error('more than 1 in 20 pairs of the same build was reported as different');
   return { figure: found * 100, unit: '%', baseline: null, reach: 90, better: 'higher' };

@@ -12,8 +12,8 @@ import { DEFAULT_TIMING } from '../../node/core/config.ts';
 import type { StatusNode } from '../../node/runtime/node-status.ts';
 import { type BenchOptions, type BenchResult, quantile } from '../bench-kit.ts';
 import { type Arrival, type RecordingTarget, startRecordingTarget } from './kit/recording-target.ts';
-import { overlapOf, readEvidence } from './kit/run-evidence.ts';
-import { kill, pidOf, type Started, type SwarmKit, statusOf, until, withSwarmKit } from './kit/swarm-kit.ts';
+import { overlapOf, readRunClaims } from './kit/run-evidence.ts';
+import { type HarnessProcess, kill, pidOf, type SwarmHarness, statusOf, until, withSwarmHarness } from './kit/swarm-kit.ts';
 
 export const about = 'time from kill -9 of an ordinary node until all its shards run elsewhere, with default leases';
 
@@ -50,7 +50,7 @@ interface Killed {
   readonly atMs: number;
 }
 
-async function killOne(nodesFolder: string, run: Started): Promise<Killed> {
+async function killOne(nodesFolder: string, run: HarnessProcess): Promise<Killed> {
   const victim = await until<StatusNode>('the load is up', async () => {
     const status = await statusOf(join(nodesFolder, 'seed'));
     if (status === null || (status.sinceT0Ms ?? 0) < KILL_AT_MS) return null;
@@ -64,12 +64,12 @@ async function killOne(nodesFolder: string, run: Started): Promise<Killed> {
 }
 
 /** Returns true if every endpoint, including those of the dead node, has sent a request recently. */
-function isWhole(arrivals: readonly Arrival[], killedAtMs: number): boolean {
+function areAllEndpointsActive(arrivals: readonly Arrival[], killedAtMs: number): boolean {
   const sinceMs = monotonicNowMs() - SILENCE_MS;
   if (sinceMs < killedAtMs) return false;
-  const heard = new Set<number>();
-  for (let index = arrivals.length - 1; index >= 0 && arrivals[index]!.atMs > sinceMs; index--) heard.add(arrivals[index]!.endpoint);
-  return heard.size === ENDPOINTS;
+  const active = new Set<number>();
+  for (let index = arrivals.length - 1; index >= 0 && arrivals[index]!.atMs > sinceMs; index--) active.add(arrivals[index]!.endpoint);
+  return active.size === ENDPOINTS;
 }
 
 /** An endpoint that returns to an earlier connection is being run by two nodes at the same time. */
@@ -89,8 +89,8 @@ interface Rehomed {
   readonly lastOfDeadMs: number;
 }
 
-function analyse(folder: string, { arrivals }: RecordingTarget, { node, atMs }: Killed): Rehomed {
-  const { claimants, spans, shardOf } = readEvidence(folder);
+function analyze(folder: string, { arrivals }: RecordingTarget, { node, atMs }: Killed): Rehomed {
+  const { claimants, spans, shardOf } = readRunClaims(folder);
   const overlap = overlapOf(spans);
   if (overlap !== null) throw new Error(`windows show load from two claims at the same time: ${overlap}`);
   checkConnections(arrivals);
@@ -115,18 +115,24 @@ function analyse(folder: string, { arrivals }: RecordingTarget, { node, atMs }: 
   return { shardMs: [...firstByShard.values()], endpointsMs: Math.max(...firstByEndpoint.values()), lastOfDeadMs };
 }
 
-async function measure(kit: SwarmKit, target: RecordingTarget, round: number): Promise<number> {
-  target.forget();
+async function measure(kit: SwarmHarness, target: RecordingTarget, round: number): Promise<number> {
+  target.clear();
   const runs = join(kit.folder, `runs-${round}`);
   const flags = ['--nodes', String(NODES), '--workers', '1', '--run-folder', runs, '--quiet', '--no-color'];
   const run = kit.start(['run', kit.writeScenario(scenario(target.url)), ...flags]);
   const folder = join(runs, 'latest');
   const killed = await killOne(join(folder, 'nodes'), run);
-  await until('all endpoints are back', () => (isWhole(target.arrivals, killed.atMs) ? true : null), [run], REHOME_MS_MAX, 100);
+  await until(
+    'all endpoints are back',
+    () => (areAllEndpointsActive(target.arrivals, killed.atMs) ? true : null),
+    [run],
+    REHOME_MS_MAX,
+    100,
+  );
   kill(run.pid, 'SIGINT');
   await run.ended;
   if (!existsSync(join(folder, 'summary.json'))) throw new Error(`the run left no summary:\n${run.text()}`);
-  const { shardMs, endpointsMs, lastOfDeadMs } = analyse(folder, target, killed);
+  const { shardMs, endpointsMs, lastOfDeadMs } = analyze(folder, target, killed);
   const first = Math.min(...shardMs);
   const last = Math.max(...shardMs);
   out(
@@ -139,15 +145,15 @@ async function measure(kit: SwarmKit, target: RecordingTarget, round: number): P
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const target = await startRecordingTarget();
   try {
-    const figures = await withSwarmKit(async (kit) => {
+    const results = await withSwarmHarness(async (kit) => {
       const each: number[] = [];
       for (let round = 0; round < (quick ? 1 : 3); round++) each.push(await measure(kit, target, round));
       return each;
     });
     const { stopMs, downMarginMs } = DEFAULT_TIMING;
-    out(`median ${(quantile(figures, 0.5) / 1000).toFixed(2)} s; the result is the worst round; the baseline is stop + margin`);
+    out(`median ${(quantile(results, 0.5) / 1000).toFixed(2)} s; the result is the worst round; the baseline is stop + margin`);
     return {
-      figure: Math.max(...figures) / 1000,
+      figure: Math.max(...results) / 1000,
       unit: 's',
       baseline: (stopMs + downMarginMs) / 1000,
       reach: 10,

@@ -12,8 +12,8 @@ import { formatBytes } from '../../node/report/units.ts';
 import { RUN_FILES } from '../../node/runtime/run-folder.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { sourceEntry } from './kit/swarm-kit.ts';
-import { coordinate, tell } from './report-long/coordinated.ts';
-import { PLAYED_NODES, simulate } from './report-long/simulated.ts';
+import { coordinate, printLine } from './report-long/coordinated.ts';
+import { SIMULATED_NODES, simulate } from './report-long/simulated.ts';
 
 export const about = 'report time for 700 nodes, 3 hours and 40 metrics, compared with rereading every window; needs 32 GB of disk';
 export const minutesMax = 180;
@@ -25,27 +25,27 @@ const WINDOW_BYTES = 4200;
 const MEMORY_BYTES_MAX = 1e9;
 const PAGE_BYTES_MAX = 15e6;
 /** Reads VmHWM rather than maxRSS, which a child inherits from its parent. */
-const TELL_USAGE = `data:text/javascript,import { readFileSync, writeSync } from 'node:fs';
+const REPORT_USAGE = `data:text/javascript,import { readFileSync, writeSync } from 'node:fs';
   const peakKb = () => Number.parseInt(readFileSync('/proc/self/status', 'utf8').split('VmHWM:')[1]);
   process.on('exit', () => writeSync(3, JSON.stringify({ ...process.cpuUsage(), peakKb: peakKb() })));`;
 
 function report(title: string, folder: string, ...flags: string[]): { wallS: number; memoryBytes: number; page: Buffer } {
-  const words = ['--import', TELL_USAGE, sourceEntry, 'report', folder, ...flags];
+  const args = ['--import', REPORT_USAGE, sourceEntry, 'report', folder, ...flags];
   const beganMs = performance.now();
-  const { status, stderr, output } = spawnSync(process.execPath, words, { stdio: ['ignore', 'ignore', 'pipe', 'pipe'] });
+  const { status, stderr, output } = spawnSync(process.execPath, args, { stdio: ['ignore', 'ignore', 'pipe', 'pipe'] });
   const wallS = (performance.now() - beganMs) / 1000;
   if (status !== 0 || stderr.includes('is not used')) throw new Error(`report failed: ${stderr}`);
   const { user, system, peakKb } = JSON.parse(String(output[3])) as NodeJS.CpuUsage & { peakKb: number };
   const page = readFileSync(join(folder, 'report.html'));
   const time = `${wallS.toFixed(1)} s, ${((user + system) / 1e6).toFixed(1)} core-seconds`;
-  tell(`  ${title}: ${time}, ${formatBytes(peakKb * 1024)} of memory, a page of ${formatBytes(page.length)}`);
+  printLine(`  ${title}: ${time}, ${formatBytes(peakKb * 1024)} of memory, a page of ${formatBytes(page.length)}`);
   return { wallS, memoryBytes: peakKb * 1024, page };
 }
 
 async function runAndReport(folder: string, seconds: number, beforeVerdict?: () => void): Promise<ReturnType<typeof report>> {
-  tell(`${NODES} nodes for ${seconds} s`);
-  await coordinate(folder, simulate(NODES / PLAYED_NODES, seconds), beforeVerdict);
-  for (const name of [RUN_FILES.windows, RUN_FILES.checkpoint]) tell(`  ${name}: ${formatBytes(statSync(join(folder, name)).size)}`);
+  printLine(`${NODES} nodes for ${seconds} s`);
+  await coordinate(folder, simulate(NODES / SIMULATED_NODES, seconds), beforeVerdict);
+  for (const name of [RUN_FILES.windows, RUN_FILES.checkpoint]) printLine(`  ${name}: ${formatBytes(statSync(join(folder, name)).size)}`);
   const reported = report('report', folder);
   if (reported.memoryBytes > MEMORY_BYTES_MAX || reported.page.length > PAGE_BYTES_MAX)
     throw new Error('the memory use or the page size exceeds the goal');
@@ -69,8 +69,8 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const part = await runAndReport(partFolder, partSeconds);
   const raw = report('report --raw', partFolder, '--raw');
   if (!raw.page.equals(part.page)) throw new Error('checkpoint and raw windows give different pages');
-  const aim = { unit: 's', reach: 60, better: 'lower' } as const;
-  if (quick) return { ...aim, figure: part.wallS, baseline: raw.wallS };
+  const goal = { unit: 's', reach: 60, better: 'lower' } as const;
+  if (quick) return { ...goal, figure: part.wallS, baseline: raw.wallS };
   const whole = await runAndReport(wholeFolder, SECONDS, () => report('report after a coordinator crash', wholeFolder));
-  return { ...aim, figure: whole.wallS, baseline: (raw.wallS * SECONDS) / partSeconds };
+  return { ...goal, figure: whole.wallS, baseline: (raw.wallS * SECONDS) / partSeconds };
 }

@@ -11,12 +11,12 @@ import { sumOf } from '../../node/scout/meters/meter.ts';
 import { numberAfter } from '../../node/scout/meters/proc-text.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { startTarget } from '../target/target.ts';
-import { kill, pidOf, type SwarmKit, sleep, statusOf, until, withSwarmKit } from './kit/swarm-kit.ts';
+import { kill, pidOf, type SwarmHarness, sleep, statusOf, until, withSwarmHarness } from './kit/swarm-kit.ts';
 
 export const about = 'CPU and memory of a scout that monitors its host and injects no faults';
 
-const PERCENT_REACH = 1;
-const MEMORY_MB_REACH = 90;
+const PERCENT_GOAL = 1;
+const MEMORY_MB_GOAL = 90;
 /** Wait until the garbage from startup has been collected. */
 const SETTLE_MS = 15_000;
 
@@ -41,17 +41,17 @@ const busyMs = (pid: number): number =>
 
 async function costOf(pid: number, seconds: number): Promise<Cost> {
   const from = { atMs: monotonicNowMs(), busyMs: busyMs(pid) };
-  const looks: string[] = [];
-  while (looks.length < seconds) {
+  const samples: string[] = [];
+  while (samples.length < seconds) {
     await sleep(1000);
-    looks.push(readFileSync(`/proc/${pid}/status`, 'utf8'));
+    samples.push(readFileSync(`/proc/${pid}/status`, 'utf8'));
   }
-  const highestMb = (field: string): number => (Math.max(...looks.map((status) => numberAfter(status, field))) * 1024) / 1e6;
+  const highestMb = (field: string): number => (Math.max(...samples.map((status) => numberAfter(status, field))) * 1024) / 1e6;
   const percent = (100 * (busyMs(pid) - from.busyMs)) / (monotonicNowMs() - from.atMs);
   return { percent, residentMb: highestMb('VmRSS:'), ownMb: highestMb('RssAnon:') };
 }
 
-async function measure(kit: SwarmKit, url: string, seconds: number): Promise<[scout: Cost, node: Cost]> {
+async function measure(kit: SwarmHarness, url: string, seconds: number): Promise<[scout: Cost, node: Cost]> {
   const runFolder = join(kit.folder, 'runs', 'latest');
   const dataOf = (name: string): string => join(runFolder, 'nodes', name);
   const host = {
@@ -76,12 +76,12 @@ async function measure(kit: SwarmKit, url: string, seconds: number): Promise<[sc
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const target = await startTarget({});
-  const [scout, node] = await withSwarmKit((kit) => measure(kit, target.url, quick ? 20 : 60)).finally(() => target.stop());
+  const [scout, node] = await withSwarmHarness((kit) => measure(kit, target.url, quick ? 20 : 60)).finally(() => target.stop());
   for (const [name, { percent, residentMb, ownMb }] of Object.entries({ scout, node }))
     out(
       `${name.padEnd(6)} ${percent.toFixed(2)} % of a core; ${residentMb.toFixed(1)} MB resident, of which ${ownMb.toFixed(1)} MB anonymous`,
     );
-  if (scout.percent / PERCENT_REACH > scout.residentMb / MEMORY_MB_REACH)
-    return { figure: scout.percent, unit: '%', baseline: node.percent, reach: PERCENT_REACH, better: 'lower' };
-  return { figure: scout.residentMb, unit: 'MB', baseline: node.residentMb, reach: MEMORY_MB_REACH, better: 'lower' };
+  if (scout.percent / PERCENT_GOAL > scout.residentMb / MEMORY_MB_GOAL)
+    return { figure: scout.percent, unit: '%', baseline: node.percent, reach: PERCENT_GOAL, better: 'lower' };
+  return { figure: scout.residentMb, unit: 'MB', baseline: node.residentMb, reach: MEMORY_MB_GOAL, better: 'lower' };
 }

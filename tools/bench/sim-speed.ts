@@ -18,7 +18,7 @@ const WARM_UP_SEEDS = 15;
 export async function bench(options: BenchOptions): Promise<BenchResult> {
   const untilS = options.quick ? 10 : 60;
   let seed = FIRST_SEED;
-  const playNext = (): number => {
+  const simulateNext = (): number => {
     for (;;) {
       const spec = drawSpec(seed++);
       if (spec.nodes.length < NODES_MIN || spec.nodes.length > NODES_MAX) continue;
@@ -27,15 +27,15 @@ export async function bench(options: BenchOptions): Promise<BenchResult> {
       return outcome.counts.virtualSeconds;
     }
   };
-  for (let warm = 0; warm < WARM_UP_SEEDS; warm++) playNext();
-  let played = 0;
+  for (let warm = 0; warm < WARM_UP_SEEDS; warm++) simulateNext();
+  let seedCount = 0;
   let virtualS = 0;
   const startedMs = monotonicNowMs();
   while (monotonicNowMs() - startedMs < untilS * 1000) {
-    virtualS += playNext();
-    played += 1;
+    virtualS += simulateNext();
+    seedCount += 1;
   }
   const elapsedS = (monotonicNowMs() - startedMs) / 1000;
-  process.stdout.write(`${played} seeds, ${virtualS} s of cluster time in ${elapsedS.toFixed(1)} s\n`);
-  return { figure: played / elapsedS, unit: 'seeds/s', baseline: played / virtualS, reach: 20, better: 'higher' };
+  process.stdout.write(`${seedCount} seeds, ${virtualS} s of cluster time in ${elapsedS.toFixed(1)} s\n`);
+  return { figure: seedCount / elapsedS, unit: 'seeds/s', baseline: seedCount / virtualS, reach: 20, better: 'higher' };
 }

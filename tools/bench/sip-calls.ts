@@ -5,7 +5,7 @@
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
-import { describeCores, type Lab, withLab } from './media/lab.ts';
+import { type BenchHarness, describeCores, withBenchHarness } from './media/lab.ts';
 import { shellTimesOf } from './media/parse.ts';
 import { resultOf, startParty } from './media/parties.ts';
 import { alternate, type Contender } from './media/rounds.ts';
@@ -20,7 +20,7 @@ const HOLD_MS = 100;
 const WARM_UP_S = 2;
 const LIMIT_S = 30;
 
-function stack(lab: Lab, seconds: number): Contender {
+function stack(lab: BenchHarness, seconds: number): Contender {
   return {
     name: 'quilt sip stack',
     async run() {
@@ -35,7 +35,7 @@ function stack(lab: Lab, seconds: number): Contender {
   };
 }
 
-function sipp(lab: Lab, seconds: number): Contender {
+function sipp(lab: BenchHarness, seconds: number): Contender {
   const calls = RATE_PER_S * seconds;
   return {
     name: 'SIPp uac',
@@ -59,7 +59,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
   const [rounds, seconds] = quick ? [1, 5] : [5, 8];
   out(`${RATE_PER_S} calls per second, each held for ${HOLD_MS} ms, against SIPp's uas; ${describeCores()}`);
-  return withLab(async (lab) => {
+  return withBenchHarness(async (lab) => {
     const [figure, baseline] = (await alternate([stack(lab, seconds), sipp(lab, seconds)], rounds, 'calls/CPU-second')) as [number, number];
     return { figure, unit: 'calls/CPU-second', baseline, reach: 0.7, reachIs: 'ratio', better: 'higher' };
   });

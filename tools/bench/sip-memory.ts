@@ -7,8 +7,8 @@ import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { measureDeltas } from './media/deltas.ts';
 import { METRICS } from './media/engine-load.ts';
-import { describeCores, HOST, type Lab, root, sleep, withLab } from './media/lab.ts';
-import { requireStanding, startSipWorker } from './media/sip-worker.ts';
+import { type BenchHarness, describeCores, HOST, root, sleep, withBenchHarness } from './media/lab.ts';
+import { requireCallsEstablished, startSipWorker } from './media/sip-worker.ts';
 import { requireSipp, startUas } from './media/sipp.ts';
 
 export const about = 'resident memory per established SIP endpoint with audio, in a worker';
@@ -17,11 +17,17 @@ const UAS_PORT = 5_070;
 const ECHO_PORT = 21_000;
 const FEW = 200;
 const MANY = 2_200;
-const REACH_KB = 30;
+const GOAL_KB = 30;
 const COLLECT_MS = 1_000;
 const BYTES_PER_KB = 1_000;
 
-async function residentBytes(lab: Lab, calls: number, rampS: number, holdMs: number, localPorts: 'shared' | 'own'): Promise<number> {
+async function residentBytes(
+  lab: BenchHarness,
+  calls: number,
+  rampS: number,
+  holdMs: number,
+  localPorts: 'shared' | 'own',
+): Promise<number> {
   const echo = lab.baseline('echo', 'peer', [HOST, ECHO_PORT, 1]);
   await echo.line();
   const uas = await startUas(lab, UAS_PORT, ECHO_PORT);
@@ -34,10 +40,10 @@ async function residentBytes(lab: Lab, calls: number, rampS: number, holdMs: num
   await sleep(COLLECT_MS);
   const bytes = program.residentBytes();
   for (const each of [program, uas, echo]) await each.stop('SIGKILL');
-  const standing = tally.level('sip_calls_active');
-  const words = `${(bytes / 1e6).toFixed(1)} MB resident, ${tally.sum(METRICS.packetsReceived)} packets received in the second before`;
-  out(`  ${standing} of ${calls} calls, ${localPorts} ports: ${words}`);
-  requireStanding(tally, calls);
+  const established = tally.level('sip_calls_active');
+  const detail = `${(bytes / 1e6).toFixed(1)} MB resident, ${tally.sum(METRICS.packetsReceived)} packets received in the second before`;
+  out(`  ${established} of ${calls} calls, ${localPorts} ports: ${detail}`);
+  requireCallsEstablished(tally, calls);
   return bytes;
 }
 
@@ -45,7 +51,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
   out(describeCores());
   const [rampS, holdMs] = quick ? [5, 1_000] : [10, 10_000];
-  const figures = await withLab(async (lab) => {
+  const results = await withBenchHarness(async (lab) => {
     const kilobytes: number[] = [];
     for (const localPorts of quick ? (['shared'] as const) : (['shared', 'own'] as const)) {
       const few = await residentBytes(lab, FEW, rampS, holdMs, localPorts);
@@ -54,6 +60,6 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     }
     return kilobytes;
   });
-  if (figures[1] !== undefined) out(`with dedicated ports: ${figures[1].toFixed(1)} kB per endpoint`);
-  return { figure: figures[0]!, unit: 'kB/endpoint', baseline: null, reach: REACH_KB, better: 'lower' };
+  if (results[1] !== undefined) out(`with dedicated ports: ${results[1].toFixed(1)} kB per endpoint`);
+  return { figure: results[0]!, unit: 'kB/endpoint', baseline: null, reach: GOAL_KB, better: 'lower' };
 }

@@ -7,9 +7,9 @@ import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { measureDeltas } from './media/deltas.ts';
 import { METRICS } from './media/engine-load.ts';
-import { describeCores, HOST, type Lab, sleep, withLab } from './media/lab.ts';
+import { type BenchHarness, describeCores, HOST, sleep, withBenchHarness } from './media/lab.ts';
 import { alternate, type Contender } from './media/rounds.ts';
-import { requireStanding, startSipWorker } from './media/sip-worker.ts';
+import { requireCallsEstablished, startSipWorker } from './media/sip-worker.ts';
 import { requireSipp, startUas } from './media/sipp.ts';
 
 export const about = 'secure SIP calls (srtp: sdes) per core, against plain ones';
@@ -17,11 +17,11 @@ export const about = 'secure SIP calls (srtp: sdes) per core, against plain ones
 const UAS_PORT = 5_070;
 const ECHO_PORT = 21_000;
 const CALLS = 1_000;
-const PACKETS_A_SECOND = 50;
+const PACKETS_PER_S = 50;
 const RAMP_S = 4;
 const SETTLE_MS = 1_500;
 
-async function measure(lab: Lab, srtp: 'off' | 'sdes', seconds: number): ReturnType<Contender['run']> {
+async function measure(lab: BenchHarness, srtp: 'off' | 'sdes', seconds: number): ReturnType<Contender['run']> {
   const echo = lab.baseline('echo', 'peer', [HOST, ECHO_PORT, 1]);
   await echo.line();
   const uas = await startUas(lab, UAS_PORT, ECHO_PORT, srtp);
@@ -37,10 +37,9 @@ async function measure(lab: Lab, srtp: 'off' | 'sdes', seconds: number): ReturnT
   await sleep(RAMP_S * 1000 + SETTLE_MS);
   const { tally, elapsedMs, cpuSeconds } = await measureDeltas(worker, seconds);
   for (const each of [worker, uas, echo]) await each.stop('SIGKILL');
-  requireStanding(tally, CALLS);
+  requireCallsEstablished(tally, CALLS);
   const received = Math.round((tally.sum(METRICS.packetsReceived) * 1000) / elapsedMs);
-  if (received < 0.9 * CALLS * PACKETS_A_SECOND)
-    throw new Error(`srtp ${srtp}: ${CALLS} calls received only ${received} packets per second`);
+  if (received < 0.9 * CALLS * PACKETS_PER_S) throw new Error(`srtp ${srtp}: ${CALLS} calls received only ${received} packets per second`);
   const cores = (cpuSeconds * 1000) / elapsedMs;
   return { figure: CALLS / cores, words: `${CALLS} calls at ${cores.toFixed(3)} core, received ${received} packets/s` };
 }
@@ -49,7 +48,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
   const [rounds, seconds] = quick ? [1, 4] : [3, 8];
   out(`${describeCores()}; a ${RAMP_S} s ramp, then measured`);
-  return withLab(async (lab) => {
+  return withBenchHarness(async (lab) => {
     const contenders = (['off', 'sdes'] as const).map((srtp) => ({ name: `srtp: ${srtp}`, run: () => measure(lab, srtp, seconds) }));
     const [baseline, figure] = (await alternate(contenders, rounds, 'calls/core')) as [number, number];
     return { figure, unit: 'calls/core', baseline, reach: 0.85, reachIs: 'ratio', better: 'higher' };

@@ -10,8 +10,8 @@ import { out } from '../../node/adapters/terminal.ts';
 import type { NodeId } from '../../node/core/messages.ts';
 import { type BenchOptions, type BenchResult, quantile } from '../bench-kit.ts';
 import { type RecordingTarget, startRecordingTarget } from './kit/recording-target.ts';
-import { readEvidence } from './kit/run-evidence.ts';
-import { kill, type SwarmKit, statusOf, until, withSwarmKit } from './kit/swarm-kit.ts';
+import { readRunClaims } from './kit/run-evidence.ts';
+import { kill, type SwarmHarness, statusOf, until, withSwarmHarness } from './kit/swarm-kit.ts';
 
 export const about = 'p99 start skew between nodes on one machine, against the skew within one node';
 
@@ -45,7 +45,7 @@ interface Start {
 }
 
 function startsIn(folder: string, target: RecordingTarget): Start[] {
-  const { claimants, shardOf } = readEvidence(folder);
+  const { claimants, shardOf } = readRunClaims(folder);
   const seen = new Set<number>();
   return target.arrivals.flatMap(({ endpoint, atMs }) => {
     if (seen.has(endpoint)) return [];
@@ -78,7 +78,7 @@ function showBias(starts: readonly Start[]): void {
   out(`median distance from the first of the step, by node: ${medians.map((ms) => ms.toFixed(2)).join(', ')} ms`);
 }
 
-async function runOnce(kit: SwarmKit, target: RecordingTarget, steps: number): Promise<Start[]> {
+async function runOnce(kit: SwarmHarness, target: RecordingTarget, steps: number): Promise<Start[]> {
   const runs = join(kit.folder, 'runs');
   const flags = ['--nodes', String(NODES), '--workers', '1', '--run-folder', runs, '--quiet', '--no-color'];
   const run = kit.start(['run', kit.writeScenario(scenario(target.url, steps)), ...flags]);
@@ -95,7 +95,7 @@ async function runOnce(kit: SwarmKit, target: RecordingTarget, steps: number): P
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const target = await startRecordingTarget();
   try {
-    const starts = await withSwarmKit((kit) => runOnce(kit, target, quick ? 30 : 120));
+    const starts = await withSwarmHarness((kit) => runOnce(kit, target, quick ? 30 : 120));
     const between = distances(starts, ({ step }) => step);
     const within = distances(starts, ({ step, node }) => `${step} ${node}`);
     const figure = quantile(between, 0.99);

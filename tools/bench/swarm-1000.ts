@@ -51,7 +51,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const dedicatedVoters = setting('SWARM_VOTERS', SWARM_1000.dedicatedVoters, 0);
   const seeds = Array.from({ length: setting('SWARM_SEEDS', size.seeds, 1) }, (_, index) => index + 1);
   const results: SwarmResult[] = [];
-  const playSeeds = async (): Promise<void> => {
+  const runSeeds = async (): Promise<void> => {
     for (let seed = seeds.shift(); seed !== undefined; seed = seeds.shift()) {
       const result = await runSwarmInThread({ ...SWARM_1000, seed, loadNodes, dedicatedVoters, stopsAtVerdict: seed > 1 });
       results.push(result);
@@ -59,7 +59,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       for (const goal of missedGoals(result)) out(`seed ${seed} misses a goal: ${goal}`);
     }
   };
-  await Promise.all(Array.from({ length: Math.min(THREADS_MAX, availableParallelism()) }, playSeeds));
+  await Promise.all(Array.from({ length: Math.min(THREADS_MAX, availableParallelism()) }, runSeeds));
   out(`${results.length} seeds of ${loadNodes} load nodes and ${dedicatedVoters} dedicated voters\n${describeRanges(results)}`);
   const figure = results.filter((result) => missedGoals(result).length > 0).length;
   return { figure, unit: 'seeds', baseline: null, reach: 0, better: 'lower' };

@@ -22,8 +22,8 @@ import type { UploadCost } from './kit/upload-node.ts';
 
 export const about = "CPU and memory for collecting 1 GB of growing logs into an S3 store, against the system's gzip and cp";
 
-const CPU_PERCENT_REACH = 30;
-const MEMORY_MB_REACH = 150;
+const CPU_PERCENT_GOAL = 30;
+const MEMORY_MB_GOAL = 150;
 const FILES = 4;
 const CHUNK_BYTES = 1024 * 1024;
 const SIZES = { quick: { bytes: 150e6, seconds: 9 }, full: { bytes: 1e9, seconds: 60 } } as const;
@@ -127,8 +127,8 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   );
   out(`gzip -1 and cp take ${toolsS.toFixed(2)} s of CPU for the same bytes`);
   if (cost.gaps > 0) throw new Error(`${cost.gaps} gaps in the manifest`);
-  if (percent / CPU_PERCENT_REACH < cost.residentMbMax / MEMORY_MB_REACH) {
-    return { figure: cost.residentMbMax, unit: 'MB', baseline: null, reach: MEMORY_MB_REACH, better: 'lower' };
+  if (percent / CPU_PERCENT_GOAL < cost.residentMbMax / MEMORY_MB_GOAL) {
+    return { figure: cost.residentMbMax, unit: 'MB', baseline: null, reach: MEMORY_MB_GOAL, better: 'lower' };
   }
-  return { figure: percent, unit: '% of a core', baseline: toolsPercent, reach: CPU_PERCENT_REACH, better: 'lower' };
+  return { figure: percent, unit: '% of a core', baseline: toolsPercent, reach: CPU_PERCENT_GOAL, better: 'lower' };
 }

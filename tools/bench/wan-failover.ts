@@ -17,7 +17,7 @@ import { environmentVariable } from '../../node/adapters/environment.ts';
 import { out } from '../../node/adapters/terminal.ts';
 import { type BenchOptions, type BenchResult, quantile } from '../bench-kit.ts';
 import { missingForNetwork } from '../lab/network.ts';
-import { sleep, withSwarmKit } from './kit/swarm-kit.ts';
+import { sleep, withSwarmHarness } from './kit/swarm-kit.ts';
 import { type History, makeHistory, type WindowSize } from './wan-failover/history.ts';
 import { type RecordMs, runWithReelect, runWithTerminate } from './wan-failover/runs.ts';
 import { type SwarmInit, WanSwarm } from './wan-failover/swarm.ts';
@@ -29,8 +29,8 @@ const HISTORY_WINDOWS = { full: 3 * 3600, quick: 600 };
 /** Delay between swarm starts, because starting is their main CPU cost. */
 const STAGGER_MS = 10_000;
 
-function sizeOf(name: string, otherwise: number, min = 1): number {
-  const size = Number(environmentVariable(name) ?? otherwise);
+function sizeOf(name: string, fallback: number, min = 1): number {
+  const size = Number(environmentVariable(name) ?? fallback);
   if (!Number.isInteger(size) || size < min || size > 100) throw new Error(`${name} must be a whole number from ${min} to 100`);
   return size;
 }
@@ -50,15 +50,16 @@ async function passes(
     times.set(what, [...(times.get(what) ?? []), ms]);
     lines.push(`  ${what}: ${seconds(ms)}`);
   };
-  const tell = (result: string): void => out([`${name} ${result} after ${seconds(monotonicNowMs() - startMs)}`, ...lines].join('\n'));
+  const printResult = (result: string): void =>
+    out([`${name} ${result} after ${seconds(monotonicNowMs() - startMs)}`, ...lines].join('\n'));
   return WanSwarm.with(init, async (swarm) => {
     try {
       await run(swarm, record);
-      tell('passed');
+      printResult('passed');
       return true;
     } catch (error) {
       lines.push(`  ${(error as Error).message}`, swarm.logs());
-      tell('failed');
+      printResult('failed');
       return false;
     }
   });
@@ -67,7 +68,7 @@ async function passes(
 function describeTimes(times: ReadonlyMap<string, readonly number[]>): void {
   out(`${'seconds'.padEnd(60)} median  longest  count`);
   for (const [what, values] of times) {
-    const [median, longest] = [0.5, 1].map((share) => (quantile(values, share) / 1000).toFixed(1).padStart(7));
+    const [median, longest] = [0.5, 1].map((fraction) => (quantile(values, fraction) / 1000).toFixed(1).padStart(7));
     out(`${what.padEnd(60)}${median}  ${longest}  ${String(values.length).padStart(5)}`);
   }
 }
@@ -83,7 +84,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const failed = new Set<number>();
   let endedRuns = 0;
   out(`an operator, ${voters} voters and ${loadNodes} load nodes`);
-  await withSwarmKit(async (kit) => {
+  await withSwarmHarness(async (kit) => {
     const histories = new Map<WindowSize, History>();
     for (let repetition = 0; repetition < repetitions; repetition++) {
       const size = windowSizeOf(repetition);
@@ -92,7 +93,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       histories.set(size, history);
       out(`from repetition ${repetition + 1}: ${history.windowsPerNode} windows of ${history.windowBytes} bytes on each load node`);
     }
-    const play = (number: number): Promise<boolean> => {
+    const runOne = (number: number): Promise<boolean> => {
       const init = { kit, number, voters, loadNodes };
       if (number % 2 === 1) return passes({ ...init, policy: 'reelect' }, times, runWithReelect);
       const history = histories.get(windowSizeOf(number >> 1))!;
@@ -104,7 +105,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     const lanes = Array.from({ length: sideBySide }, async (_, lane) => {
       await sleep(lane * STAGGER_MS);
       for (const number of numbers) {
-        if (!(await play(number))) failed.add(number >> 1);
+        if (!(await runOne(number))) failed.add(number >> 1);
         out(`${++endedRuns} of ${2 * repetitions} runs have ended, and ${failed.size} of ${repetitions} repetitions have failed`);
       }
     });

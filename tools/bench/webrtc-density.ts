@@ -19,13 +19,13 @@ const LIBRARY_COUNT = 100;
 const WATCHING = { count: 80, packetsPerS: 180 };
 const RAMP_S = 4;
 /** With fewer packets received, the measured load would not be the stated one. */
-const RECEIVED_SHARE_MIN = 0.95;
+const RECEIVED_FRACTION_MIN = 0.95;
 
-function perCore(what: string, count: number, cores: number, receivedShare: number): number {
+function perCore(what: string, count: number, cores: number, receivedFraction: number): number {
   out(
-    `${what}: ${count} use ${cores.toFixed(3)} cores, ${Math.round(count / cores)} per core; ${(100 * receivedShare).toFixed(1)} % of the packets arrived`,
+    `${what}: ${count} use ${cores.toFixed(3)} cores, ${Math.round(count / cores)} per core; ${(100 * receivedFraction).toFixed(1)} % of the packets arrived`,
   );
-  if (receivedShare < RECEIVED_SHARE_MIN) throw new Error('this machine cannot run both Janus and this many participants');
+  if (receivedFraction < RECEIVED_FRACTION_MIN) throw new Error('this machine cannot run both Janus and this many participants');
   return count / cores;
 }
 
@@ -41,15 +41,15 @@ const ours = (what: string, { count, packetsPerS }: typeof ECHOED, seconds: numb
 const library = (seconds: number): Promise<number> =>
   withJanus(async (lab, { url }) => {
     const program = lab.start('generator', process.execPath, [`${root}tools/bench/webrtc/library-echo.ts`, url, LIBRARY_COUNT]);
-    const look = async () => {
+    const sample = async () => {
       program.child.stdin?.write('\n');
       return { received: Number(await program.line()), cpuSeconds: program.cpuSeconds(), atS: performance.now() / 1000 };
     };
     await program.line();
     await sleep(seconds * 500);
-    const before = await look();
+    const before = await sample();
     await sleep(seconds * 1000);
-    const after = await look();
+    const after = await sample();
     const perS = (key: keyof typeof after): number => (after[key] - before[key]) / (after.atS - before.atS);
     return perCore('node-datachannel', LIBRARY_COUNT, perS('cpuSeconds'), perS('received') / (LIBRARY_COUNT * ECHOED.packetsPerS));
   });

@@ -8,16 +8,16 @@ import { join } from 'node:path';
 import { out } from '../../node/adapters/terminal.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
-import { withSwarmKit } from './kit/swarm-kit.ts';
-import { type Program, withLab } from './media/lab.ts';
+import { withSwarmHarness } from './kit/swarm-kit.ts';
+import { type BenchProcess, withBenchHarness } from './media/lab.ts';
 import { countsOf, type WebcastCounts } from './websocket/audience.ts';
-import { startSpokenWebcast, webcastOf } from './websocket/webcast-run.ts';
+import { startRelayWebcast, webcastOf } from './websocket/webcast-run.ts';
 
 export const about = 'webcast viewers that one machine keeps connected, each on its own connection, with the server on the same machine';
 export const minutesMax = 30;
 
 /** Collects the server's per-second counts until it is stopped. */
-function watch(server: Program): { readonly seconds: WebcastCounts[] } {
+function watch(server: BenchProcess): { readonly seconds: WebcastCounts[] } {
   const seconds: WebcastCounts[] = [];
   const next = (): unknown =>
     countsOf(server).then(
@@ -30,9 +30,9 @@ function watch(server: Program): { readonly seconds: WebcastCounts[] } {
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const size = quick ? { viewers: 10_000, joinS: 6, holdS: 8 } : { viewers: 100_000, joinS: 60, holdS: 60 };
-  return withLab((lab) =>
-    withSwarmKit(async (kit) => {
-      const server = await startSpokenWebcast(lab, size.viewers);
+  return withBenchHarness((lab) =>
+    withSwarmHarness(async (kit) => {
+      const server = await startRelayWebcast(lab, size.viewers);
       const { seconds } = watch(server);
       const run = kit.start(['run', kit.writeScenario(webcastOf('ws-hold', size)), '--quiet', '--run-folder', kit.folder]);
       await run.ended;

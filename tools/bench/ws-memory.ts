@@ -5,13 +5,13 @@
 import { out } from '../../node/adapters/terminal.ts';
 import { findExecutable } from '../../node/commands/parts/doctor-parts.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
-import { describeCores, withLab } from './media/lab.ts';
+import { describeCores, withBenchHarness } from './media/lab.ts';
 import { type Audience, holdByWorker, holdByWs } from './websocket/audience.ts';
 import { holdByTsung } from './websocket/tsung.ts';
 
 export const about = 'resident memory per connected WebSocket viewer in a worker, against a bare client on the ws package';
 
-const REACH_KB = 6;
+const GOAL_KB = 6;
 const JOIN_PER_S = 1_000;
 const EVERY_MS = 10_000;
 
@@ -21,7 +21,7 @@ const growthKb = (few: Held, many: Held, by: number): number => (many.residentBy
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [few, many, manyWs] = quick ? [1_000, 8_000, 4_000] : [1_000, 16_000, 5_000];
   out(describeCores());
-  return withLab(async (lab) => {
+  return withBenchHarness(async (lab) => {
     const of = (viewers: number): { viewers: number; everyMs: number; joinPerS: number } => ({
       viewers,
       everyMs: EVERY_MS,
@@ -36,6 +36,6 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       const tsung = growthKb(await holdByTsung(lab, of(few)), await holdByTsung(lab, of(manyWs)), manyWs - few);
       out(`  tsung, ${few} to ${manyWs} users: ${tsung.toFixed(2)} kB each`);
     }
-    return { figure, unit: 'kB/viewer', baseline, reach: REACH_KB, better: 'lower' };
+    return { figure, unit: 'kB/viewer', baseline, reach: GOAL_KB, better: 'lower' };
   });
 }

@@ -5,11 +5,11 @@
 import type { Summary } from '../../node/report/summary-types.ts';
 
 /** Returns whether the report covers the whole swarm, so that no better one will follow. */
-export const isWhole = ({ run }: Summary): boolean => run.madeAloneBy === undefined;
+export const coversWholeSwarm = ({ run }: Summary): boolean => run.madeAloneBy === undefined;
 
 /** Returns false for reports of different runs. */
 export function isMoreComplete(report: Summary, before: Summary): boolean {
   if (report.run.runId !== before.run.runId) return false;
-  if (isWhole(report) !== isWhole(before)) return isWhole(report);
+  if (coversWholeSwarm(report) !== coversWholeSwarm(before)) return coversWholeSwarm(report);
   return report.integrity.windows > before.integrity.windows;
 }

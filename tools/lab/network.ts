@@ -33,7 +33,7 @@ const AS_USER = { unshare: ['--user', '--map-root-user'], enter: ['--user', '--p
 const WITH_SBIN = ['sh', '-c', `PATH="$PATH:${systemPath('/usr/sbin:/sbin')}" exec "$@"`, 'sh'];
 
 const succeeds = (...command: string[]): boolean => spawnSync('env', [...WITH_SBIN, ...command]).status === 0;
-const findWay = () =>
+const findNamespaceMode = () =>
   [AS_ROOT, AS_USER].find(({ unshare }) => succeeds('unshare', ...unshare, '--net', 'ip', 'link', 'add', 'type', 'veth'));
 
 /** Returns the prerequisites that this machine lacks for a fault injection lab, or an empty string. */
@@ -42,7 +42,7 @@ export function missingForNetwork(): string {
   const packages = { nsenter: 'util-linux', ip: 'iproute2', nft: 'nftables' };
   const missing = Object.entries(packages).filter(([program]) => !succeeds(program, '-V'));
   if (missing.length > 0) return missing.map(([program, name]) => `${program} (install ${name})`).join(' and ');
-  return findWay() === undefined
+  return findNamespaceMode() === undefined
     ? 'network namespaces with veth: run as root (in a container: --privileged), or allow user namespaces'
     : '';
 }
@@ -63,8 +63,8 @@ const bringUp = (name: string, { address, address6 }: Addresses): string[] => [
 ];
 
 export async function openNetwork(): Promise<LabNetwork> {
-  const way = findWay();
-  if (way === undefined) throw new Error(`a lab needs ${missingForNetwork()}`);
+  const mode = findNamespaceMode();
+  if (mode === undefined) throw new Error(`a lab needs ${missingForNetwork()}`);
   const holders: ChildProcess[] = [];
 
   const hold = async (unshare: readonly string[], addresses: Addresses): Promise<LabHost> => {
@@ -77,13 +77,13 @@ export async function openNetwork(): Promise<LabNetwork> {
     await once(holder.stdout, 'readable');
     const { pid } = holder;
     if (pid === undefined || holder.stdout.read() === null) throw new Error('cannot create another network namespace');
-    const enter = ['--target', String(pid), ...way.enter, '--net', ...WITH_SBIN];
+    const enter = ['--target', String(pid), ...mode.enter, '--net', ...WITH_SBIN];
     const run: LabHost['run'] = (command, input = '') =>
       execFileSync('nsenter', [...enter, ...command], { input, encoding: 'utf8', stdio: 'pipe' });
     return { pid, ...addresses, inside: ['nsenter', ...enter], run };
   };
 
-  const hub = await hold(['unshare', ...way.unshare], addressesOf(0, 1));
+  const hub = await hold(['unshare', ...mode.unshare], addressesOf(0, 1));
   // Without a fixed MAC address, a bridge takes that of a port and changes it when a port is added.
   ip(hub, 'link add switch address 02:77:00:00:00:01 type bridge mcast_snooping 0', ...bringUp('switch', hub));
 

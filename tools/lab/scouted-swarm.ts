@@ -5,7 +5,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { type Started, type SwarmKit, ticketOf } from '../bench/kit/swarm-kit.ts';
+import { type HarnessProcess, type SwarmHarness, ticketOf } from '../bench/kit/swarm-kit.ts';
 import type { LabHost } from './network.ts';
 
 export interface LabScout {
@@ -14,9 +14,9 @@ export interface LabScout {
 }
 
 export interface ScoutedSwarm {
-  readonly seed: Started;
+  readonly seed: HarnessProcess;
   readonly ticket: string;
-  readonly others: readonly Started[];
+  readonly others: readonly HarnessProcess[];
   readonly runFolder: string;
 }
 
@@ -30,7 +30,7 @@ const ALLOW = {
 };
 
 export async function startScoutedSwarm(
-  kit: SwarmKit,
+  kit: SwarmHarness,
   hub: LabHost,
   scouts: readonly LabScout[],
   seedFlags: readonly string[],

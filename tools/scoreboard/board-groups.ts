@@ -1,10 +1,10 @@
 // The groups in the live view: one line each with a bar of the active endpoints, the request rate, p95 and errors. A full
 // bar is the group's own planned peak.
 
-import { clean } from '../../node/base/clean-text.ts';
-import type { BoardGroup } from '../../node/report/summary-types.ts';
+import { sanitizeLine } from '../../node/base/clean-text.ts';
+import type { DashboardGroup } from '../../node/report/summary-types.ts';
 import { formatCount, formatMs, formatRate, plural } from '../../node/report/units.ts';
-import { type BoardHistory, SPARK_COLUMNS, sparkline } from './sparkline.ts';
+import { type DashboardHistory, SPARK_COLUMNS, sparkline } from './sparkline.ts';
 import type { Style } from './style.ts';
 import { displayWidth, padLeft, padRight, truncate } from './text.ts';
 
@@ -35,16 +35,16 @@ interface Cells {
   readonly errors: string;
 }
 
-export const groupCells = (group: BoardGroup): Cells => ({
-  name: truncate(clean(group.group), 18),
-  type: truncate(clean(group.type), 10),
+export const groupCells = (group: DashboardGroup): Cells => ({
+  name: truncate(sanitizeLine(group.group), 18),
+  type: truncate(sanitizeLine(group.type), 10),
   count: `${formatCount(group.active)}/${formatCount(group.planned)}`,
   rate: group.ratePerS === null ? '' : `${formatRate(group.ratePerS)}/s`,
   latency: group.p95Ms === null ? '' : `p95 ${formatMs(group.p95Ms)}`,
   errors: group.errorsPerS >= 0.05 ? `${formatRate(group.errorsPerS)} err/s` : '',
 });
 
-export function groupLines(groups: readonly BoardGroup[], columns: number, style: Style, history: BoardHistory): string[] {
+export function groupLines(groups: readonly DashboardGroup[], columns: number, style: Style, history: DashboardHistory): string[] {
   const cells = groups.map(groupCells);
   const widest = (read: (cell: Cells) => string): number => cells.reduce((width, cell) => Math.max(width, displayWidth(read(cell))), 0);
   const widths = { name: widest(({ name }) => name), type: widest(({ type }) => type), count: widest(({ count }) => count) };
@@ -93,7 +93,7 @@ export function groupLines(groups: readonly BoardGroup[], columns: number, style
   });
 }
 
-export function hiddenGroupsLine(hidden: readonly BoardGroup[], columns: number, style: Style): string {
+export function hiddenGroupsLine(hidden: readonly DashboardGroup[], columns: number, style: Style): string {
   const active = hidden.reduce((sum, group) => sum + group.active, 0);
   const planned = hidden.reduce((sum, group) => sum + group.planned, 0);
   return style.dim(

@@ -1,6 +1,6 @@
 // Divides the rows of a terminal among the sections of the live view.
 
-export interface Section {
+export interface DashboardSection {
   /** Rows that the section needs to show everything; 0 if it is empty. */
   readonly height: number;
   /** Returns at most `rows` lines; `rows` is at least 1. */
@@ -8,10 +8,10 @@ export interface Section {
 }
 
 /** Reserves up to `rows` rows for a section, if they are available. */
-export type Claim = readonly [section: Section, rows: number];
+export type RowReservation = readonly [section: DashboardSection, rows: number];
 
 /** A list below its title lines. If it does not fit, the last line is `moreLine`, which counts the hidden items. */
-export function listSection(titles: readonly string[], items: readonly string[], moreLine: (hidden: number) => string): Section {
+export function listSection(titles: readonly string[], items: readonly string[], moreLine: (hidden: number) => string): DashboardSection {
   const height = items.length === 0 ? 0 : titles.length + items.length;
   return {
     height,
@@ -28,16 +28,16 @@ export function listSection(titles: readonly string[], items: readonly string[],
  * Grants the reservations in order, then the remaining rows one at a time to each section in turn. Empty lines separate
  * the sections only if everything fits.
  */
-export function fitSections(sections: readonly Section[], rows: number, claims: readonly Claim[]): string[] {
-  const granted = new Map<Section, number>();
+export function fitSections(sections: readonly DashboardSection[], rows: number, reservations: readonly RowReservation[]): string[] {
+  const granted = new Map<DashboardSection, number>();
   let left = Math.max(0, rows);
-  const grant = (section: Section, upTo: number): void => {
+  const grant = (section: DashboardSection, upTo: number): void => {
     const had = granted.get(section) ?? 0;
     const added = Math.max(0, Math.min(left, Math.min(upTo, section.height) - had));
     granted.set(section, had + added);
     left -= added;
   };
-  for (const [section, upTo] of claims) grant(section, upTo);
+  for (const [section, upTo] of reservations) grant(section, upTo);
   const tallest = Math.max(...sections.map(({ height }) => height));
   for (let upTo = 1; upTo <= tallest && left > 0; upTo++) for (const section of sections) grant(section, upTo);
   const shown = sections.filter((section) => (granted.get(section) ?? 0) > 0);

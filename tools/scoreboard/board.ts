@@ -2,25 +2,25 @@
 // and keys. No line is wider than the terminal, and dashboard-layout.ts decides what to omit when rows are scarce.
 // Rendering is deterministic.
 
-import { clean } from '../../node/base/clean-text.ts';
+import { sanitizeLine } from '../../node/base/clean-text.ts';
 import type { Spending } from '../../node/report/spending.ts';
-import type { BoardView } from '../../node/report/summary-types.ts';
+import type { DashboardView } from '../../node/report/summary-types.ts';
 import { formatClock, formatCount, formatUsd, plural } from '../../node/report/units.ts';
 import { groupCells, groupLines, hiddenGroupsLine } from './board-groups.ts';
-import { fitSections, listSection, type Section } from './board-layout.ts';
+import { type DashboardSection, fitSections, listSection } from './board-layout.ts';
 import { qualitySection, requestSection, thresholdSection, totalItems, totalSection } from './board-results.ts';
 import { KEYS_HELP } from './keys.ts';
-import { type BoardHistory, NO_HISTORY } from './sparkline.ts';
+import { type DashboardHistory, NO_HISTORY } from './sparkline.ts';
 import type { Style } from './style.ts';
-import { displayWidth, spread, truncate } from './text.ts';
+import { displayWidth, justify, truncate } from './text.ts';
 
-export interface BoardSize {
+export interface DashboardSize {
   readonly columns: number;
   readonly rows: number;
 }
 
-export interface BoardOptions {
-  readonly history?: BoardHistory;
+export interface DashboardOptions {
+  readonly history?: DashboardHistory;
   /** The program reads keys from the terminal, so the view lists them. */
   readonly hasKeys?: boolean;
 }
@@ -36,20 +36,21 @@ const PHASES = {
 } as const;
 
 /** Before the load starts, the clock does not measure plan time, so no total is shown. */
-function clockText({ phase, elapsedMs, totalMs }: BoardView, isShort = false): string {
+function clockText({ phase, elapsedMs, totalMs }: DashboardView, isShort = false): string {
   const isOfPlan = phase !== 'forming' && phase !== 'claiming';
   return totalMs === null || isShort || !isOfPlan ? formatClock(elapsedMs) : `${formatClock(elapsedMs)}/${formatClock(totalMs)}`;
 }
 
-const endpointsText = (view: BoardView): string => `endpoints ${formatCount(view.endpointsActive)}/${formatCount(view.endpointsPlanned)}`;
+const endpointsText = (view: DashboardView): string =>
+  `endpoints ${formatCount(view.endpointsActive)}/${formatCount(view.endpointsPlanned)}`;
 
 /** Mentions the coordinator only if it is missing or newly elected. */
-function coordinatorText({ coordinator, term, phase }: BoardView): string | null {
+function coordinatorText({ coordinator, term, phase }: DashboardView): string | null {
   if (coordinator === null) return phase === 'forming' ? null : 'no coordinator';
-  return term > 1 ? `coordinator ${truncate(clean(coordinator), 20)} term ${term}` : null;
+  return term > 1 ? `coordinator ${truncate(sanitizeLine(coordinator), 20)} term ${term}` : null;
 }
 
-function headline(view: BoardView, columns: number, style: Style): string {
+function headline(view: DashboardView, columns: number, style: Style): string {
   const parts = [
     { text: endpointsText(view), paint: style.bold },
     { text: `nodes ${view.nodesLive}/${view.nodesExpected}`, paint: view.nodesLive < view.nodesExpected ? style.warn : String },
@@ -60,16 +61,16 @@ function headline(view: BoardView, columns: number, style: Style): string {
     const room = columns - displayWidth(line) - 3;
     if (text !== null && room >= 8) line += `   ${paint(truncate(text, room))}`;
   }
-  return spread(line, `${style.dim(truncate(clean(view.scenario), 24))} `, columns);
+  return justify(line, `${style.dim(truncate(sanitizeLine(view.scenario), 24))} `, columns);
 }
 
-function committeeSection({ coordinator, voters }: BoardView, columns: number, style: Style): Section {
+function committeeSection({ coordinator, voters }: DashboardView, columns: number, style: Style): DashboardSection {
   if (voters === undefined) return listSection([], [], () => '');
   const live = voters.filter(({ isLive }) => isLive).length;
   const others = voters.filter(({ name }) => name !== coordinator).map(({ name, isLive }) => (isLive ? name : `${name} (lost)`));
   const names = [...(coordinator === null ? [] : [`${coordinator} (coordinator)`]), ...others].join(', ');
   const paint = live < voters.length ? style.warn : style.dim;
-  return listSection([], [paint(truncate(clean(` voters ${live}/${voters.length}: ${names}`), columns))], () => '');
+  return listSection([], [paint(truncate(sanitizeLine(` voters ${live}/${voters.length}: ${names}`), columns))], () => '');
 }
 
 export function spendingText({ usd, usdPerHour, limitUsd, usdAtEnd }: Spending): string {
@@ -79,24 +80,25 @@ export function spendingText({ usd, usdPerHour, limitUsd, usdAtEnd }: Spending):
 }
 
 /** The operator's changes, the cost and all problems. The cost comes before the problems because it cannot be undone. */
-function noticeSection({ note, spending, troubles, thresholds }: BoardView, columns: number, style: Style): Section {
+function noticeSection({ note, spending, troubles, thresholds }: DashboardView, columns: number, style: Style): DashboardSection {
   const lines = [
-    ...(note === null ? [] : [` ${style.warn(`» ${truncate(clean(note), columns - 3)}`)}`]),
+    ...(note === null ? [] : [` ${style.warn(`» ${truncate(sanitizeLine(note), columns - 3)}`)}`]),
     ...(spending === null ? [] : [style.dim(truncate(` ${spendingText(spending)}`, columns))]),
     ...troubles
       .filter(({ kind }) => kind !== 'threshold' || thresholds === undefined)
-      .map(({ level, text }) => ` ${(level === 'error' ? style.bad : style.warn)(`! ${truncate(clean(text), columns - 3)}`)}`),
+      .map(({ level, text }) => ` ${(level === 'error' ? style.bad : style.warn)(`! ${truncate(sanitizeLine(text), columns - 3)}`)}`),
   ];
   return listSection([], lines, (hidden) => style.warn(truncate(` ! ${plural(hidden, 'more problem')}`, columns)));
 }
 
-const isOneGroupWithTotal = ({ groups, total }: BoardView): boolean => groups.length === 1 && total !== undefined;
+const isOneGroupWithTotal = ({ groups, total }: DashboardView): boolean => groups.length === 1 && total !== undefined;
 
 /** Returns at most `rows` lines of at most `columns` columns. */
-export function renderBoard(view: BoardView, size: BoardSize, style: Style, options: BoardOptions = {}): string[] {
+export function renderDashboard(view: DashboardView, size: DashboardSize, style: Style, options: DashboardOptions = {}): string[] {
   const { history = NO_HISTORY, hasKeys = false } = options;
   const columns = Math.max(20, size.columns);
-  const hint = (text: string | null): Section => listSection([], text === null ? [] : [style.dim(truncate(` ${text}`, columns))], () => '');
+  const hint = (text: string | null): DashboardSection =>
+    listSection([], text === null ? [] : [style.dim(truncate(` ${text}`, columns))], () => '');
   // The totals already show the rate and the latency of a single group.
   const groupRows = isOneGroupWithTotal(view)
     ? groupLines([{ ...view.groups[0]!, ratePerS: null, p95Ms: null }], columns, style, NO_HISTORY)
@@ -130,7 +132,7 @@ export function renderBoard(view: BoardView, size: BoardSize, style: Style, opti
 }
 
 /** Renders the view as one line for logs. */
-export function renderPlain(view: BoardView): string {
+export function renderPlain(view: DashboardView): string {
   const coordinator = coordinatorText(view);
   const groups = isOneGroupWithTotal(view) ? [] : view.groups;
   const explanation = PHASES[view.phase].text;
@@ -146,11 +148,11 @@ export function renderPlain(view: BoardView): string {
       .slice(0, PLAIN_GROUPS_SHOWN)
       .map((group) => {
         const { count, rate, latency } = groupCells(group);
-        return [`${clean(group.group)} ${count}`, rate, latency].filter((part) => part !== '').join(' ');
+        return [`${sanitizeLine(group.group)} ${count}`, rate, latency].filter((part) => part !== '').join(' ');
       }),
-    ...(view.note === null ? [] : [clean(view.note)]),
+    ...(view.note === null ? [] : [sanitizeLine(view.note)]),
     ...(view.spending === null ? [] : [spendingText(view.spending)]),
-    ...view.troubles.map(({ text }) => `! ${clean(text)}`),
+    ...view.troubles.map(({ text }) => `! ${sanitizeLine(text)}`),
   ];
   return parts.join(' | ');
 }

@@ -1,19 +1,19 @@
 // Renders the comparison of two runs in the terminal: the budgets, the verdict of each run, the significant differences,
 // and then all requests and metrics side by side.
 
-import { clean } from '../../node/base/clean-text.ts';
+import { sanitizeLine } from '../../node/base/clean-text.ts';
 import { EXIT } from '../../node/base/errors.ts';
 import { type BudgetVerdict, budgetSentence } from '../../node/report/compare-judge.ts';
-import type { Comparison } from '../../node/report/compare-runs.ts';
+import type { RunComparisonResult } from '../../node/report/compare-runs.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { formatCount } from '../../node/report/units.ts';
 import { metricComparison, requestComparison } from '../../node/report/view/comparison.ts';
 import { budgetOutcome, budgetTable, comparisonSentence, differenceTable, leadingDifferences } from '../../node/report/view/differences.ts';
 import { outcomeOf } from '../../node/report/view/outcome.ts';
 import { planWarning } from '../../node/report/view/run-pairs.ts';
-import { createPage, heading, type Page, type PageFormat } from './page.ts';
+import { createPage, heading, type TerminalFormat, type TerminalPage } from './page.ts';
 import { alignedTables, firstColumnWidth, sectionHeading, sectionLines, tableLines } from './sections.ts';
-import { spread, truncate, wrap } from './text.ts';
+import { justify, truncate, wrap } from './text.ts';
 
 const COLUMNS_MAX = 120;
 const REASONS_SHOWN = 3;
@@ -22,34 +22,36 @@ const REQUESTS_SHOWN = 20;
 /** Budgets that are not met are always shown. */
 const MET_BUDGETS_SHOWN = 5;
 
-const omittedLine = (count: number, where: string, { style }: Page): string[] =>
+const omittedLine = (count: number, where: string, { style }: TerminalPage): string[] =>
   count <= 0 ? [] : [style.dim(`    … ${formatCount(count)} more ${where}`)];
 
-function budgetHeadline(verdict: BudgetVerdict, { style, width }: Page): string {
+function budgetHeadline(verdict: BudgetVerdict, { style, width }: TerminalPage): string {
   const { word, tone } = budgetOutcome(verdict);
-  const sentence = style.bold(truncate(clean(budgetSentence(verdict)), width - 24));
-  return spread(` ${style.badge(word, tone)} ${sentence}`, `${style.dim(`exit ${EXIT[verdict.exit]}`)}  `, width);
+  const sentence = style.bold(truncate(sanitizeLine(budgetSentence(verdict)), width - 24));
+  return justify(` ${style.badge(word, tone)} ${sentence}`, `${style.dim(`exit ${EXIT[verdict.exit]}`)}  `, width);
 }
 
-function budgetLines(verdict: BudgetVerdict, page: Page): string[] {
+function budgetLines(verdict: BudgetVerdict, page: TerminalPage): string[] {
   const { results, obstacles } = verdict;
-  const { style, edge } = page;
+  const { style, truncateAt } = page;
   const omitted = Math.max(0, results.filter(({ state }) => state === 'pass').length - MET_BUDGETS_SHOWN);
   return [
     budgetHeadline(verdict, page),
-    ...obstacles.flatMap((text) => wrap(clean(text), edge - 6).map((line, index) => `  ${style.bad(index === 0 ? '•' : ' ')} ${line}`)),
+    ...obstacles.flatMap((text) =>
+      wrap(sanitizeLine(text), truncateAt - 6).map((line, index) => `  ${style.bad(index === 0 ? '•' : ' ')} ${line}`),
+    ),
     ...tableLines(budgetTable(results.slice(0, results.length - omitted)), page),
     ...omittedLine(omitted, 'within the budget', page),
   ];
 }
 
-function differenceLines(comparison: Comparison, page: Page): string[] {
-  const { style, edge } = page;
+function differenceLines(comparison: RunComparisonResult, page: TerminalPage): string[] {
+  const { style, truncateAt } = page;
   const shown = leadingDifferences(comparison).slice(0, DIFFERENCES_SHOWN);
   return [
     heading('DIFFERENCES', comparisonSentence(comparison), page),
     ...comparison.notes.flatMap((note) =>
-      wrap(clean(note), edge - 6).map((line, index) => style.warn(`  ${index === 0 ? '!' : ' '} ${line}`)),
+      wrap(sanitizeLine(note), truncateAt - 6).map((line, index) => style.warn(`  ${index === 0 ? '!' : ' '} ${line}`)),
     ),
     ...tableLines(differenceTable(shown), page),
     ...omittedLine(comparison.differences.length - shown.length, 'with compare --out html=FILE or --json', page),
@@ -57,7 +59,7 @@ function differenceLines(comparison: Comparison, page: Page): string[] {
   ];
 }
 
-function requestLines(first: Summary, second: Summary, page: Page): string[] {
+function requestLines(first: Summary, second: Summary, page: TerminalPage): string[] {
   const section = requestComparison(first, second);
   if (section.rows.length === 0) return [];
   return [
@@ -68,18 +70,20 @@ function requestLines(first: Summary, second: Summary, page: Page): string[] {
 }
 
 /** The reasons are included so that the reader notices, for example, that one of the runs lost its nodes. */
-const runLines = (label: string, { run, verdict }: Summary, { edge, style }: Page): string[] => [
-  `  ${style.dim(label)}  ${outcomeOf(verdict).toUpperCase()}  exit ${verdict.exitCode}  ${clean(run.scenario)}  run ${clean(run.runId)}`,
-  ...verdict.reasons.slice(0, REASONS_SHOWN).map(({ message }) => `          ${style.dim(truncate(clean(message), edge - 10))}`),
+const runLines = (label: string, { run, verdict }: Summary, { truncateAt, style }: TerminalPage): string[] => [
+  `  ${style.dim(label)}  ${outcomeOf(verdict).toUpperCase()}  exit ${verdict.exitCode}  ${sanitizeLine(run.scenario)}  run ${sanitizeLine(run.runId)}`,
+  ...verdict.reasons
+    .slice(0, REASONS_SHOWN)
+    .map(({ message }) => `          ${style.dim(truncate(sanitizeLine(message), truncateAt - 10))}`),
 ];
 
 /** Returns the lines without line endings. The budget's headline is both the first and the last line. */
 export function renderComparison(
   first: Summary,
   second: Summary,
-  format: PageFormat,
+  format: TerminalFormat,
   budget: BudgetVerdict | null = null,
-  comparison: Comparison | null = null,
+  comparison: RunComparisonResult | null = null,
 ): string[] {
   const page = createPage(format, COLUMNS_MAX);
   const sections = metricComparison(first, second, false);
@@ -100,8 +104,13 @@ export function renderComparison(
 }
 
 /** Renders the short form that follows a run's own summary. `first` is the label of the baseline. */
-export function renderVerdicts(first: string, comparison: Comparison, budget: BudgetVerdict | null, format: PageFormat): string[] {
+export function renderVerdicts(
+  first: string,
+  comparison: RunComparisonResult,
+  budget: BudgetVerdict | null,
+  format: TerminalFormat,
+): string[] {
   const page = createPage(format, COLUMNS_MAX);
-  const legend = page.style.dim(`  first: ${clean(first)}; second: this run`);
+  const legend = page.style.dim(`  first: ${sanitizeLine(first)}; second: this run`);
   return ['', legend, ...differenceLines(comparison, page), ...(budget === null ? [] : budgetLines(budget, page))];
 }

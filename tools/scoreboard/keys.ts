@@ -32,12 +32,12 @@ const ESCAPE_SEQUENCE = /^\u001b(?:\[[0-?]*[ -/]*[@-~]|O.|[^\u001b])?/;
 /** Bracketed paste. Pasted text is never treated as a command. */
 const PASTE = /\u001b\[200~[\s\S]*?(?:\u001b\[201~|$)/g;
 /** Longer input in one chunk is an unbracketed paste, not typing. */
-const KEYS_AT_ONCE_MAX = 8;
+const KEYS_PER_CHUNK_MAX = 8;
 
 /** Returns the actions for one chunk of input, in order. Unknown keys are ignored. */
 export function actionsOf(input: string): KeyAction[] {
   let rest = input.replace(PASTE, '');
-  if (rest.length > KEYS_AT_ONCE_MAX && !rest.includes('\u001b')) return [];
+  if (rest.length > KEYS_PER_CHUNK_MAX && !rest.includes('\u001b')) return [];
   const actions: KeyAction[] = [];
   while (rest !== '') {
     const sequence = ESCAPE_SEQUENCE.exec(rest)?.[0];

@@ -4,16 +4,16 @@
 // The live driver never uses the alternate screen and clears only its own lines, so earlier output stays. Other output
 // goes above the dashboard through `print`.
 
-import { clean } from '../../node/base/clean-text.ts';
-import type { BoardView } from '../../node/report/summary-types.ts';
-import { type BoardSize, renderBoard, renderPlain } from './board.ts';
-import { type BoardHistory, extendHistory, NO_HISTORY } from './sparkline.ts';
+import { sanitizeLine } from '../../node/base/clean-text.ts';
+import type { DashboardView } from '../../node/report/summary-types.ts';
+import { type DashboardSize, renderDashboard, renderPlain } from './board.ts';
+import { type DashboardHistory, extendHistory, NO_HISTORY } from './sparkline.ts';
 import { createStyle } from './style.ts';
 import { displayWidth } from './text.ts';
 
 export interface Scoreboard {
   /** Shows this view. Called about once a second. */
-  readonly show: (view: BoardView) => void;
+  readonly show: (view: DashboardView) => void;
   /** Prints a persistent line, such as a warning, above the dashboard. */
   readonly print: (line: string) => void;
   /** Removes the dashboard and restores the cursor. Safe to call twice. */
@@ -27,7 +27,7 @@ export interface ScoreboardInit {
   readonly hasKeys?: boolean;
   /** Writes text unchanged. */
   readonly write: (text: string) => void;
-  readonly size: () => BoardSize;
+  readonly size: () => DashboardSize;
   /** Subscribes to terminal resizes. Returns the unsubscribe function. */
   readonly onResize?: (callback: () => void) => () => void;
 }
@@ -47,23 +47,23 @@ const PLAIN_EVERY_MS = 10_000;
 function liveScoreboard({ color, write, size, onResize, hasKeys = false }: ScoreboardInit): Scoreboard {
   const style = createStyle(color);
   /** The lines currently on the screen. The cursor is below the last. */
-  let standing: readonly string[] = [];
-  let view: BoardView | null = null;
-  let history: BoardHistory = NO_HISTORY;
+  let onScreen: readonly string[] = [];
+  let view: DashboardView | null = null;
+  let history: DashboardHistory = NO_HISTORY;
   let isClosed = false;
 
   /** Counts the rows that the lines occupy now, because a narrower window may have wrapped them. */
-  const rowsStanding = (): number => {
+  const rowsOnScreen = (): number => {
     const { columns } = size();
-    return standing.reduce((rows, line) => rows + Math.max(1, Math.ceil(displayWidth(line) / Math.max(1, columns))), 0);
+    return onScreen.reduce((rows, line) => rows + Math.max(1, Math.ceil(displayWidth(line) / Math.max(1, columns))), 0);
   };
   /** Overwrites lines in place instead of clearing them first, which would flicker. */
   const draw = (above: readonly string[]): void => {
     const { columns, rows } = size();
-    const lines = view === null ? [] : renderBoard(view, { columns, rows: Math.max(2, rows - 1) }, style, { history, hasKeys });
+    const lines = view === null ? [] : renderDashboard(view, { columns, rows: Math.max(2, rows - 1) }, style, { history, hasKeys });
     const text = [...above, ...lines].map((line) => `${line}${CLEAR_LINE_END}\n`).join('');
-    write(`${FRAME_BEGIN}${HIDE_CURSOR}${up(rowsStanding())}\r${text}${CLEAR_BELOW}${FRAME_END}`);
-    standing = lines;
+    write(`${FRAME_BEGIN}${HIDE_CURSOR}${up(rowsOnScreen())}\r${text}${CLEAR_BELOW}${FRAME_END}`);
+    onScreen = lines;
   };
   const stopResize = onResize?.(() => draw([])) ?? (() => {});
   return {
@@ -74,16 +74,16 @@ function liveScoreboard({ color, write, size, onResize, hasKeys = false }: Score
       draw([]);
     },
     print(line) {
-      if (isClosed) write(`${clean(line)}\n`);
-      else draw([clean(line)]);
+      if (isClosed) write(`${sanitizeLine(line)}\n`);
+      else draw([sanitizeLine(line)]);
     },
     close() {
       if (isClosed) return;
       isClosed = true;
       stopResize();
       // The summary replaces the last dashboard.
-      write(`${up(rowsStanding())}\r${CLEAR_BELOW}${SHOW_CURSOR}`);
-      standing = [];
+      write(`${up(rowsOnScreen())}\r${CLEAR_BELOW}${SHOW_CURSOR}`);
+      onScreen = [];
     },
   };
 }
@@ -101,7 +101,7 @@ function plainScoreboard({ write }: ScoreboardInit): Scoreboard {
       shown = { phase: view.phase, slot };
       write(`${renderPlain(view)}\n`);
     },
-    print: (line) => write(`${clean(line)}\n`),
+    print: (line) => write(`${sanitizeLine(line)}\n`),
     close: () => {},
   };
 }
@@ -109,7 +109,7 @@ function plainScoreboard({ write }: ScoreboardInit): Scoreboard {
 function jsonScoreboard({ write }: ScoreboardInit): Scoreboard {
   return {
     show: (view) => write(`${JSON.stringify({ type: 'board', ...view })}\n`),
-    print: (text) => write(`${JSON.stringify({ type: 'note', text: clean(text) })}\n`),
+    print: (text) => write(`${JSON.stringify({ type: 'note', text: sanitizeLine(text) })}\n`),
     close: () => {},
   };
 }

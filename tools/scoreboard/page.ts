@@ -2,20 +2,20 @@
 
 import { plural } from '../../node/report/units.ts';
 import { createStyle, type Style } from './style.ts';
-import { spread } from './text.ts';
+import { justify } from './text.ts';
 
-export interface PageFormat {
+export interface TerminalFormat {
   readonly color: boolean;
   readonly columns: number;
   /** The output is not a terminal, so lines are never truncated. */
-  readonly isEndless?: boolean;
+  readonly isUnlimitedWidth?: boolean;
 }
 
-export interface Page {
+export interface TerminalPage {
   /** Width of headings and wrapped text. */
   readonly width: number;
   /** Column at which lines are truncated. It is infinite for logs and files. */
-  readonly edge: number;
+  readonly truncateAt: number;
   readonly style: Style;
 }
 
@@ -23,16 +23,16 @@ export interface Page {
 const COLUMNS_MIN = 64;
 
 /** Limits the width to `columnsMax` on wide terminals, to keep the text readable. */
-export function createPage({ color, columns, isEndless }: PageFormat, columnsMax: number): Page {
+export function createPage({ color, columns, isUnlimitedWidth }: TerminalFormat, columnsMax: number): TerminalPage {
   const width = Math.max(COLUMNS_MIN, Math.min(columns, columnsMax));
-  return { width, edge: isEndless ? Number.POSITIVE_INFINITY : width, style: createStyle(color) };
+  return { width, truncateAt: isUnlimitedWidth ? Number.POSITIVE_INFINITY : width, style: createStyle(color) };
 }
 
-export const heading = (title: string, note: string, { width, style }: Page): string =>
-  spread(`  ${style.bold(title)}`, `${style.dim(note)}  `, width).trimEnd();
+export const heading = (title: string, note: string, { width, style }: TerminalPage): string =>
+  justify(`  ${style.bold(title)}`, `${style.dim(note)}  `, width).trimEnd();
 
 /** Returns the line that counts the items omitted from a list, or nothing if there are none. */
-export const more = (count: number, what: string, { style }: Page): string[] =>
+export const omittedLines = (count: number, what: string, { style }: TerminalPage): string[] =>
   count <= 0 ? [] : [style.dim(`    … ${plural(count, `more ${what}`)} in summary.json`)];
 
 /** Puts an empty line before each section that has content. */

@@ -1,6 +1,6 @@
 // Formats media and streaming quality as one line per endpoint type, for the compact summary and the live view.
 
-import { clean } from '../../node/base/clean-text.ts';
+import { sanitizeLine } from '../../node/base/clean-text.ts';
 import type { TypeQuality } from '../../node/report/summary-types.ts';
 import { formatValue } from '../../node/report/units.ts';
 import type { Style } from './style.ts';
@@ -8,11 +8,11 @@ import { displayWidth, padRight, wrapItems } from './text.ts';
 
 /** Returns the lines of each type, not indented. Values that do not fit in `width` columns continue on the next line. */
 export function qualityLines(quality: readonly TypeQuality[], width: number, style: Style): string[][] {
-  const typeWidth = Math.max(0, ...quality.map(({ type }) => displayWidth(clean(type))));
+  const typeWidth = Math.max(0, ...quality.map(({ type }) => displayWidth(sanitizeLine(type))));
   return quality.map(({ type, values }) => {
-    const items = values.map(({ label, value, unit }) => `${clean(label)} ${formatValue(value, unit)}`);
+    const items = values.map(({ label, value, unit }) => `${sanitizeLine(label)} ${formatValue(value, unit)}`);
     return wrapItems(items, width - typeWidth - 2).map(
-      (line, index) => `${padRight(index === 0 ? style.name(clean(type)) : '', typeWidth)}  ${line}`,
+      (line, index) => `${padRight(index === 0 ? style.name(sanitizeLine(type)) : '', typeWidth)}  ${line}`,
     );
   });
 }

@@ -1,14 +1,14 @@
 // Draws the tables of node/report/view in the terminal.
 
-import { clean } from '../../node/base/clean-text.ts';
+import { sanitizeLine } from '../../node/base/clean-text.ts';
 import { filterColumns, isNumeric, type Table, type TableSection } from '../../node/report/view/table.ts';
-import { heading, type Page } from './page.ts';
+import { heading, type TerminalPage } from './page.ts';
 import type { Style } from './style.ts';
-import { type Column, type Row, renderTables, type TableInit } from './table.ts';
+import { renderTables, type TableInit, type TerminalColumn, type TerminalRow } from './table.ts';
 import { displayWidth, truncate } from './text.ts';
 
 /** Selects the terminal's columns and short texts, removes control characters, and turns tones into colors. */
-export function terminalTable(table: Table, style: Style): { columns: Column[]; rows: Row[] } {
+export function terminalTable(table: Table, style: Style): { columns: TerminalColumn[]; rows: TerminalRow[] } {
   const { columns, rows } = filterColumns(table, ({ only }) => only !== 'document');
   return {
     columns: columns.map((column) => ({
@@ -20,7 +20,7 @@ export function terminalTable(table: Table, style: Style): { columns: Column[]; 
       row.map(({ text, short = text, tone, isBold }, index) => {
         const color = (plain: string): string => (tone === undefined ? plain : style[tone](plain));
         return {
-          text: truncate(clean(short), columns[index]?.widthMax ?? Number.POSITIVE_INFINITY),
+          text: truncate(sanitizeLine(short), columns[index]?.widthMax ?? Number.POSITIVE_INFINITY),
           paint: isBold ? (plain: string) => style.bold(color(plain)) : color,
         };
       }),
@@ -29,25 +29,27 @@ export function terminalTable(table: Table, style: Style): { columns: Column[]; 
 }
 
 /** Draws tables that have the same columns, with each column at the same position in all of them. */
-export function alignedTables(tables: readonly Table[], { edge, style }: Page, options: Partial<TableInit> = {}): string[][] {
+export function alignedTables(tables: readonly Table[], { truncateAt, style }: TerminalPage, options: Partial<TableInit> = {}): string[][] {
   const converted = tables.map((table) => terminalTable(table, style));
   const columns = converted[0]?.columns ?? [];
   const hasTitles = columns.some(({ title }) => title !== '');
   return renderTables(
-    { columns, width: edge - 2, indent: 4, paintTitle: style.dim, hasTitles, ...options },
+    { columns, width: truncateAt - 2, indent: 4, paintTitle: style.dim, hasTitles, ...options },
     converted.map(({ rows }) => rows),
   );
 }
 
-export const tableLines = (table: Table, page: Page, options?: Partial<TableInit>): string[] =>
+export const tableLines = (table: Table, page: TerminalPage, options?: Partial<TableInit>): string[] =>
   alignedTables([table], page, options).flat();
 
-export const sectionHeading = ({ title, note = '' }: Pick<TableSection, 'title' | 'note'>, page: Page): string =>
-  heading(clean(title).toUpperCase(), note, page);
+export const sectionHeading = ({ title, note = '' }: Pick<TableSection, 'title' | 'note'>, page: TerminalPage): string =>
+  heading(sanitizeLine(title).toUpperCase(), note, page);
 
 /** Returns the heading and the table, or nothing if the table has no rows. */
-export const sectionLines = (section: TableSection, page: Page, options?: Partial<TableInit>): string[] =>
+export const sectionLines = (section: TableSection, page: TerminalPage, options?: Partial<TableInit>): string[] =>
   section.rows.length === 0 ? [] : [sectionHeading(section, page), ...tableLines(section, page, options)];
 
 export const firstColumnWidth = (tables: readonly Table[]): number =>
-  tables.flatMap(({ rows }) => rows).reduce((widest, [cell]) => Math.max(widest, displayWidth(clean(cell?.short ?? cell?.text ?? ''))), 0);
+  tables
+    .flatMap(({ rows }) => rows)
+    .reduce((widest, [cell]) => Math.max(widest, displayWidth(sanitizeLine(cell?.short ?? cell?.text ?? ''))), 0);

@@ -1,8 +1,8 @@
 // Sparklines of the last minute of one metric per group, which show a rising p95 or a recent spike without a chart. The
 // caller that redraws the dashboard every second keeps the history, so a one-off rendering has none.
 
-import type { BoardTotal } from '../../node/report/recent-requests.ts';
-import type { BoardView } from '../../node/report/summary-types.ts';
+import type { DashboardTotal } from '../../node/report/recent-requests.ts';
+import type { DashboardView } from '../../node/report/summary-types.ts';
 
 const BLOCKS = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 /** Length of the history in seconds. */
@@ -10,15 +10,15 @@ export const SPARK_S = 60;
 export const SPARK_COLUMNS = 15;
 
 /** One entry per second, oldest first; null if that second has no samples. */
-export interface BoardHistory {
+export interface DashboardHistory {
   /** p95 latency by group. */
   readonly groups: ReadonlyMap<string, readonly (number | null)[]>;
-  readonly totals: readonly (BoardTotal | null)[];
+  readonly totals: readonly (DashboardTotal | null)[];
 }
 
-export const NO_HISTORY: BoardHistory = { groups: new Map(), totals: [] };
+export const NO_HISTORY: DashboardHistory = { groups: new Map(), totals: [] };
 
-export function extendHistory(history: BoardHistory, { groups, total }: BoardView): BoardHistory {
+export function extendHistory(history: DashboardHistory, { groups, total }: DashboardView): DashboardHistory {
   return {
     groups: new Map(groups.map(({ group, p95Ms }) => [group, [...(history.groups.get(group) ?? []), p95Ms].slice(-SPARK_S)])),
     totals: total === undefined && history.totals.length === 0 ? [] : [...history.totals, total ?? null].slice(-SPARK_S),
@@ -32,8 +32,8 @@ export function sparkline(values: readonly (number | null)[], columns = SPARK_CO
   const perColumn = SPARK_S / columns;
   const cells: string[] = [];
   for (let end = values.length; end > 0 && cells.length < columns; end -= perColumn) {
-    const stretch = values.slice(Math.max(0, Math.floor(end - perColumn)), Math.floor(end)).filter((value) => value !== null);
-    const highest = stretch.length === 0 ? null : Math.max(...stretch);
+    const interval = values.slice(Math.max(0, Math.floor(end - perColumn)), Math.floor(end)).filter((value) => value !== null);
+    const highest = interval.length === 0 ? null : Math.max(...interval);
     cells.unshift(highest === null ? ' ' : (BLOCKS[Math.min(7, Math.floor((highest / top) * 8))] ?? ' '));
   }
   return cells.join('');

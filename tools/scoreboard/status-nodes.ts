@@ -1,45 +1,45 @@
 // Renders the nodes for `quilt-swarm status`. A small swarm is listed in full. A large one is summarized by provider and region,
 // and only its committee and the nodes that need attention get a row.
 
-import { clean } from '../../node/base/clean-text.ts';
+import { sanitizeLine } from '../../node/base/clean-text.ts';
 import { formatCount, plural } from '../../node/report/units.ts';
 import type { StatusNode, StatusView } from '../../node/runtime/node-status.ts';
 import type { Style } from './style.ts';
-import { type Cell, renderTable } from './table.ts';
+import { renderTable, type TerminalCell } from './table.ts';
 import { truncate } from './text.ts';
 
 const NODES_LISTED_IN_FULL = 20;
-const TROUBLED_SHOWN = 8;
-const PLACES_SHOWN = 12;
+const UNHEALTHY_SHOWN = 8;
+const REGIONS_SHOWN = 12;
 
 const collator = new Intl.Collator('en', { numeric: true });
-const placeOf = ({ labels }: StatusNode): string => clean([labels.vendor, labels.region].filter(Boolean).join(' '));
+const regionOf = ({ labels }: StatusNode): string => sanitizeLine([labels.vendor, labels.region].filter(Boolean).join(' '));
 const isTainted = ({ state, health }: StatusNode): boolean => state === 'live' && (health?.tainted.length ?? 0) > 0;
 
-function nodeRow(node: StatusNode, coordinator: string | null, style: Style): Cell[] {
-  const duty = node.node === coordinator ? 'coordinator' : node.voter ? 'voter' : '';
+function nodeRow(node: StatusNode, coordinator: string | null, style: Style): TerminalCell[] {
+  const committeeRole = node.node === coordinator ? 'coordinator' : node.voter ? 'voter' : '';
   return [
-    { text: truncate(clean(node.name), 24), paint: style.name },
+    { text: truncate(sanitizeLine(node.name), 24), paint: style.name },
     { text: node.state, paint: node.state === 'lost' ? style.bad : String },
     { text: node.load ? plural(node.shards, 'shard') : (node.role ?? 'witness') },
-    { text: duty },
+    { text: committeeRole },
     { text: isTainted(node) ? 'tainted' : '', paint: style.warn },
-    { text: truncate(placeOf(node), 32), paint: style.dim },
+    { text: truncate(regionOf(node), 32), paint: style.dim },
   ];
 }
 
-function placeLines(nodes: readonly StatusNode[], width: number, style: Style): string[] {
-  const places = [...Map.groupBy(nodes, placeOf)].sort(([a, left], [b, right]) => right.length - left.length || collator.compare(a, b));
-  const others = places.slice(PLACES_SHOWN);
-  const shown = places.slice(0, PLACES_SHOWN);
+function regionLines(nodes: readonly StatusNode[], width: number, style: Style): string[] {
+  const regions = [...Map.groupBy(nodes, regionOf)].sort(([a, left], [b, right]) => right.length - left.length || collator.compare(a, b));
+  const others = regions.slice(REGIONS_SHOWN);
+  const shown = regions.slice(0, REGIONS_SHOWN);
   if (others.length > 0) shown.push([plural(others.length, 'more region'), others.flatMap(([, members]) => members)]);
-  const rows = shown.map(([place, members]): Cell[] => {
-    const count = (isCounted: (node: StatusNode) => boolean, paint: (text: string) => string = String): Cell => {
+  const rows = shown.map(([region, members]): TerminalCell[] => {
+    const count = (isCounted: (node: StatusNode) => boolean, paint: (text: string) => string = String): TerminalCell => {
       const counted = members.filter(isCounted).length;
       return { text: counted === 0 ? '' : formatCount(counted), paint };
     };
     return [
-      { text: place || (places.length === 1 ? 'all' : 'no label'), paint: style.name },
+      { text: region || (regions.length === 1 ? 'all' : 'no label'), paint: style.name },
       count(({ state }) => state === 'live'),
       count(({ state }) => state === 'candidate'),
       count(({ state }) => state === 'lost', style.bad),
@@ -65,10 +65,10 @@ export function statusNodeLines({ nodes, coordinator }: Pick<StatusView, 'nodes'
 
   const others = sorted.filter((node) => rank(node) === 2);
   const lost = others.filter(({ state }) => state === 'lost');
-  const tainted = others.filter(isTainted).slice(0, Math.max(TROUBLED_SHOWN / 2, TROUBLED_SHOWN - lost.length));
-  const shown = [...sorted.filter((node) => rank(node) < 2), ...lost.slice(0, TROUBLED_SHOWN - tainted.length), ...tainted];
+  const tainted = others.filter(isTainted).slice(0, Math.max(UNHEALTHY_SHOWN / 2, UNHEALTHY_SHOWN - lost.length));
+  const shown = [...sorted.filter((node) => rank(node) < 2), ...lost.slice(0, UNHEALTHY_SHOWN - tainted.length), ...tainted];
   return [
-    ...placeLines(nodes, width, style),
+    ...regionLines(nodes, width, style),
     '',
     ...table(shown),
     style.dim(` ${plural(nodes.length - shown.length, 'more node')}; --json lists all`),

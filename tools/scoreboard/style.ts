@@ -18,7 +18,7 @@ const code =
   (text: string): string =>
     text === '' ? '' : `\u001b[${open}m${text}\u001b[${close}m`;
 const same = (text: string): string => text;
-const grounds = { good: 42, warn: 43, bad: 41, plain: 46 } as const;
+const backgrounds = { good: 42, warn: 43, bad: 41, plain: 46 } as const;
 
 export function createStyle(hasColor: boolean): Style {
   if (!hasColor) return { bold: same, dim: same, good: same, warn: same, bad: same, name: same, badge: (text) => ` ${text} ` };
@@ -29,6 +29,6 @@ export function createStyle(hasColor: boolean): Style {
     warn: code(33, 39),
     bad: code(31, 39),
     name: code(36, 39),
-    badge: (text, meaning) => `\u001b[${grounds[meaning]};30;1m ${text} \u001b[0m`,
+    badge: (text, meaning) => `\u001b[${backgrounds[meaning]};30;1m ${text} \u001b[0m`,
   };
 }

@@ -1,16 +1,20 @@
 // The artifacts section of a summary: the size of the store, and the files that are missing from each node.
 
-import { clean } from '../../node/base/clean-text.ts';
+import { sanitizeLine } from '../../node/base/clean-text.ts';
 import type { ArtifactsSummary, Summary } from '../../node/report/summary-types.ts';
 import { formatCount } from '../../node/report/units.ts';
 import { artifactStateText } from '../../node/report/view/run.ts';
-import { heading, type Page } from './page.ts';
+import { heading, type TerminalPage } from './page.ts';
 import { truncate } from './text.ts';
 
 const GAPS_SHOWN = 6;
 
-export function artifactWarnings({ gaps, gapsLeftOut, problem }: ArtifactsSummary, gapsMax: number, { style, edge }: Page): string[] {
-  const warn = (text: string): string => `    ${style.warn('!')} ${truncate(clean(text), edge - 8)}`;
+export function artifactWarnings(
+  { gaps, gapsLeftOut, problem }: ArtifactsSummary,
+  gapsMax: number,
+  { style, truncateAt }: TerminalPage,
+): string[] {
+  const warn = (text: string): string => `    ${style.warn('!')} ${truncate(sanitizeLine(text), truncateAt - 8)}`;
   const shown = gaps.slice(0, gapsMax);
   const more = gaps.length + gapsLeftOut - shown.length;
   return [
@@ -20,12 +24,12 @@ export function artifactWarnings({ gaps, gapsLeftOut, problem }: ArtifactsSummar
   ];
 }
 
-export function artifactLines({ artifacts }: Summary, page: Page): string[] {
+export function artifactLines({ artifacts }: Summary, page: TerminalPage): string[] {
   if (artifacts === undefined) return [];
   return [
     heading('ARTIFACTS', artifactStateText(artifacts), page),
     // A truncated path cannot be pasted.
-    `    ${clean(artifacts.store)}`,
+    `    ${sanitizeLine(artifacts.store)}`,
     ...artifactWarnings(artifacts, GAPS_SHOWN, page),
   ];
 }

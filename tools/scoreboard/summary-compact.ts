@@ -2,13 +2,13 @@
 // location of the report, so that these stay on the screen. Every list has a limit and counts what it leaves out, except
 // for thresholds that are not met, reasons for the verdict, and faults that were not healed.
 
-import { words } from '../../node/base/shell-words.ts';
-import { firstReason } from '../../node/report/first-reason.ts';
+import { shellJoin } from '../../node/base/shell-words.ts';
+import { mainReasonOf } from '../../node/report/first-reason.ts';
 import { qualityValues } from '../../node/report/quality-metrics.ts';
-import type { Reason, Summary } from '../../node/report/summary-types.ts';
-import { createPage, heading, joinSections, more, type Page, type PageFormat } from './page.ts';
+import type { Summary, VerdictReason } from '../../node/report/summary-types.ts';
+import { createPage, heading, joinSections, omittedLines, type TerminalFormat, type TerminalPage } from './page.ts';
 import { qualityLines } from './quality-lines.ts';
-import { compactImpactLines, stuckLines } from './summary-faults.ts';
+import { compactImpactLines, unhealedFaultLines } from './summary-faults.ts';
 import { compactErrorLines } from './summary-health.ts';
 import { categoryLines, thresholdLines } from './summary-metrics.ts';
 import { compactRequestLines } from './summary-requests.ts';
@@ -24,12 +24,12 @@ const PROGRAM_METRICS_SHOWN = 6;
 /** Categories whose metrics the user's own program defines, and that no other section covers. */
 const PROGRAM_CATEGORIES: readonly string[] = ['exec', 'other'];
 
-export interface CompactFormat extends PageFormat {
+export interface CompactFormat extends TerminalFormat {
   /** The caller writes the HTML report itself, so the summary does not print the command for it. */
   readonly writesHtml?: boolean;
 }
 
-function mediaLines({ categories }: Summary, page: Page): string[] {
+function mediaLines({ categories }: Summary, page: TerminalPage): string[] {
   const quality = categories
     .map(({ category, metrics }) => ({
       type: category,
@@ -45,39 +45,39 @@ function mediaLines({ categories }: Summary, page: Page): string[] {
   ];
 }
 
-function programMetricLines(summary: Summary, page: Page): string[] {
+function programMetricLines(summary: Summary, page: TerminalPage): string[] {
   const all = summary.categories.filter(({ category }) => PROGRAM_CATEGORIES.includes(category)).flatMap(({ metrics }) => metrics);
   if (all.length === 0) return [];
   const metrics = all.slice(0, PROGRAM_METRICS_SHOWN).map((metric) => ({ ...metric, groups: [] }));
   return [
     ...categoryLines({ categories: [{ category: 'metrics', metrics }] }, page).flat(),
-    ...more(all.length - metrics.length, 'metric', page),
+    ...omittedLines(all.length - metrics.length, 'metric', page),
   ];
 }
 
 /** The reasons that the main reason does not already quote. */
-function otherReasons(summary: Summary): Reason[] {
-  const { text } = firstReason(summary);
+function otherReasons(summary: Summary): VerdictReason[] {
+  const { text } = mainReasonOf(summary);
   return summary.verdict.reasons.filter(({ message }) => !text.includes(message));
 }
 
 /** Notes do not affect the verdict, so they are printed above it and cannot push it off the screen. */
-function noteLines(summary: Summary, page: Page): string[] {
+function noteLines(summary: Summary, page: TerminalPage): string[] {
   const notes = otherReasons(summary).filter(({ level }) => level === 'note');
   return notes.length === 0 ? [] : [heading('NOTES', '', page), ...notes.flatMap((note) => reasonLines(note, page))];
 }
 
-function verdictLines(summary: Summary, page: Page): string[] {
+function verdictLines(summary: Summary, page: TerminalPage): string[] {
   const reasons = otherReasons(summary).filter(({ level }) => level !== 'note');
   return [headline(summary, page), ...mainReasonLines(summary, page), ...reasons.flatMap((reason) => reasonLines(reason, page))];
 }
 
-function reportLines(summary: Summary, { writesHtml = false }: CompactFormat, page: Page): string[] {
+function reportLines(summary: Summary, { writesHtml = false }: CompactFormat, page: TerminalPage): string[] {
   const path = reportPath(summary);
   if (path === null) return [];
   return [
     ...labeled('report', [path], page),
-    ...(writesHtml ? [] : labeled('HTML page', [words('quilt-swarm', 'report', path)], page)),
+    ...(writesHtml ? [] : labeled('HTML page', [shellJoin('quilt-swarm', 'report', path)], page)),
     ...labeled('details', ['see summary.txt, or use --summary-mode full'], page),
   ];
 }
@@ -85,7 +85,7 @@ function reportLines(summary: Summary, { writesHtml = false }: CompactFormat, pa
 /** Returns the lines without line endings. */
 export function renderCompactSummary(summary: Summary, format: CompactFormat): string[] {
   const page = createPage(format, COLUMNS_MAX);
-  const above = joinSections([stuckLines(summary, page)]);
+  const above = joinSections([unhealedFaultLines(summary, page)]);
   const below = joinSections([
     programMetricLines(summary, page),
     mediaLines(summary, page),

@@ -1,12 +1,12 @@
 // The errors, locations, nodes and events in a terminal summary. Long lists keep their most important items and count
 // the others.
 
-import { clean } from '../../node/base/clean-text.ts';
+import { sanitizeLine } from '../../node/base/clean-text.ts';
 import type { ErrorsSummary, EventSummary, NodeSummary, Summary } from '../../node/report/summary-types.ts';
-import { firstFew, formatCount, formatMs, formatPercent, plural } from '../../node/report/units.ts';
+import { formatCount, formatMs, formatPercent, plural, truncatedList } from '../../node/report/units.ts';
 import { locationTable, nodeTable } from '../../node/report/view/nodes.ts';
 import { errorTable, eventTable } from '../../node/report/view/run.ts';
-import { more, type Page } from './page.ts';
+import { omittedLines, type TerminalPage } from './page.ts';
 import { sectionHeading, sectionLines, tableLines } from './sections.ts';
 import { displayWidth, truncate, wrap } from './text.ts';
 
@@ -38,18 +38,19 @@ function causesOverGroups({ causes }: ErrorsSummary): Cause[] {
 }
 
 /** Prints one line for each cause, with the example below it so that it fits a narrow terminal. */
-export function compactErrorLines({ errors, load }: Summary, page: Page): string[] {
+export function compactErrorLines({ errors, load }: Summary, page: TerminalPage): string[] {
   if (errors.targetTotal + errors.generatorTotal === 0) return [];
-  const { style, edge } = page;
+  const { style, truncateAt } = page;
   const causes = causesOverGroups(errors);
   const shown = causes.slice(0, COMPACT_CAUSES_SHOWN);
   const countWidth = formatCount(shown[0]?.count ?? 0).length;
-  const room = edge - countWidth - 8;
+  const room = truncateAt - countWidth - 8;
   const lines = shown.flatMap(({ side, cause, example, groups, count }) => {
-    const name = truncate(clean(cause), room);
-    const inGroups = load.groups.length > 1 ? ` in ${firstFew(groups, GROUPS_SHOWN, (rest) => ` and ${plural(rest, 'more group')}`)}` : '';
-    const where = truncate(clean(`${side === 'generator' ? ' (load generator)' : ''}${inGroups}`), room - displayWidth(name));
-    const [first = '', ...rest] = wrap(clean(example), room);
+    const name = truncate(sanitizeLine(cause), room);
+    const inGroups =
+      load.groups.length > 1 ? ` in ${truncatedList(groups, GROUPS_SHOWN, (rest) => ` and ${plural(rest, 'more group')}`)}` : '';
+    const where = truncate(sanitizeLine(`${side === 'generator' ? ' (load generator)' : ''}${inGroups}`), room - displayWidth(name));
+    const [first = '', ...rest] = wrap(sanitizeLine(example), room);
     const exampleLines = [first, truncate(rest.join(' '), room)].filter((line) => line !== '');
     return [
       `    ${style.bold(formatCount(count).padStart(countWidth))}  ${style.bad(name)}${where}`,
@@ -58,20 +59,20 @@ export function compactErrorLines({ errors, load }: Summary, page: Page): string
   });
   // summary.json lists a limited number of causes by group; the totals count all errors.
   const hidden = errors.targetTotal + errors.generatorTotal - shown.reduce((sum, { count }) => sum + count, 0);
-  return [sectionHeading(errorTable(errors), page), ...lines, ...more(hidden, 'error', page)];
+  return [sectionHeading(errorTable(errors), page), ...lines, ...omittedLines(hidden, 'error', page)];
 }
 
-export function errorLines({ errors }: Summary, page: Page): string[] {
+export function errorLines({ errors }: Summary, page: TerminalPage): string[] {
   if (errors.targetTotal + errors.generatorTotal === 0) return [];
   const section = errorTable({ ...errors, causes: errors.causes.slice(0, CAUSES_SHOWN) });
-  return [sectionHeading(section, page), ...tableLines(section, page), ...more(errors.causes.length - CAUSES_SHOWN, 'cause', page)];
+  return [sectionHeading(section, page), ...tableLines(section, page), ...omittedLines(errors.causes.length - CAUSES_SHOWN, 'cause', page)];
 }
 
-export function locationLines(summary: Summary, page: Page): string[] {
+export function locationLines(summary: Summary, page: TerminalPage): string[] {
   const section = locationTable(summary);
   return [
     ...sectionLines({ ...section, rows: section.rows.slice(0, LOCATIONS_SHOWN) }, page),
-    ...more(section.rows.length - LOCATIONS_SHOWN, 'location', page),
+    ...omittedLines(section.rows.length - LOCATIONS_SHOWN, 'location', page),
   ];
 }
 
@@ -93,7 +94,7 @@ function chooseNodes(nodes: readonly NodeSummary[]): readonly NodeSummary[] {
 }
 
 /** Counts the lost and tainted nodes if the table is truncated. */
-function hiddenTroubles(nodes: readonly NodeSummary[]): string {
+function problemCountsText(nodes: readonly NodeSummary[]): string {
   if (nodes.length <= NODES_SHOWN) return '';
   const lost = nodes.filter(({ state }) => state === 'lost').length;
   const tainted = nodes.filter(({ windowsTainted }) => windowsTainted > 0).length;
@@ -104,7 +105,7 @@ function hiddenTroubles(nodes: readonly NodeSummary[]): string {
 const byRoleAndName = (left: NodeSummary, right: NodeSummary): number =>
   Number(left.role === 'load') - Number(right.role === 'load') || left.name.localeCompare(right.name, 'en', { numeric: true });
 
-function integrityNotes({ integrity }: Summary, { style, edge }: Page): string[] {
+function integrityNotes({ integrity }: Summary, { style, truncateAt }: TerminalPage): string[] {
   const notes: string[] = [];
   const where = integrity.gaps.slice(0, 4).map(({ name, from, to, seconds }) => {
     const length = seconds === null ? 'unknown length' : `${to === null ? 'at most ' : ''}${formatCount(seconds)} s`;
@@ -125,31 +126,33 @@ function integrityNotes({ integrity }: Summary, { style, edge }: Page): string[]
   if (series > 0) notes.push(`${formatCount(series)} samples are counted under {overflow:true}: too many distinct tags`);
   if (errors > 0) notes.push(`${formatCount(errors)} errors are counted under "other": too many causes`);
   if (outOfRange > 0) notes.push(`${formatCount(outOfRange)} values were negative or not numbers and are counted as 0`);
-  return notes.flatMap((note) => wrap(clean(note), edge - 8).map((line, index) => `    ${index === 0 ? style.warn('!') : ' '} ${line}`));
+  return notes.flatMap((note) =>
+    wrap(sanitizeLine(note), truncateAt - 8).map((line, index) => `    ${index === 0 ? style.warn('!') : ' '} ${line}`),
+  );
 }
 
-export function nodeLines(summary: Summary, page: Page): string[] {
+export function nodeLines(summary: Summary, page: TerminalPage): string[] {
   const { nodes, integrity } = summary;
   if (nodes.length === 0) return [];
   const shown = chooseNodes(nodes).toSorted(byRoleAndName);
   const skew = integrity.startSkewMsP99 === null ? '' : ` · start skew p99 ${formatMs(integrity.startSkewMsP99)}`;
-  const note = `${plural(nodes.filter(({ role }) => role === 'load').length, 'load node')}${hiddenTroubles(nodes)}${skew}`;
+  const note = `${plural(nodes.filter(({ role }) => role === 'load').length, 'load node')}${problemCountsText(nodes)}${skew}`;
   return [
     ...sectionLines({ ...nodeTable(shown), note }, page),
-    ...more(nodes.length - shown.length, 'node', page),
+    ...omittedLines(nodes.length - shown.length, 'node', page),
     ...integrityNotes(summary, page),
   ];
 }
 
 /** Selects the latest warnings and errors, fills up with the latest informational events, and keeps the time order. */
 function chooseEvents(events: readonly EventSummary[]): EventSummary[] {
-  const loud = events.filter(({ level }) => level !== 'info').slice(-EVENTS_SHOWN);
-  const quiet = events.filter(({ level }) => level === 'info').slice(-(EVENTS_SHOWN - loud.length) || events.length);
-  const chosen = new Set(loud.length >= EVENTS_SHOWN ? loud : [...loud, ...quiet]);
+  const important = events.filter(({ level }) => level !== 'info').slice(-EVENTS_SHOWN);
+  const informational = events.filter(({ level }) => level === 'info').slice(-(EVENTS_SHOWN - important.length) || events.length);
+  const chosen = new Set(important.length >= EVENTS_SHOWN ? important : [...important, ...informational]);
   return events.filter((event) => chosen.has(event));
 }
 
-export function eventLines({ events }: Summary, page: Page): string[] {
+export function eventLines({ events }: Summary, page: TerminalPage): string[] {
   const shown = chooseEvents(events);
-  return [...sectionLines(eventTable(shown), page), ...more(events.length - shown.length, 'event', page)];
+  return [...sectionLines(eventTable(shown), page), ...omittedLines(events.length - shown.length, 'event', page)];
 }

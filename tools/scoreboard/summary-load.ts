@@ -3,13 +3,13 @@
 import type { Summary } from '../../node/report/summary-types.ts';
 import { formatCount } from '../../node/report/units.ts';
 import { loadTable } from '../../node/report/view/run.ts';
-import type { Page } from './page.ts';
+import type { TerminalPage } from './page.ts';
 import { sectionLines } from './sections.ts';
 
 const LEVELS = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
 /** Draws values as one line of block characters, scaled to `max`. A character that covers several values shows their maximum. */
-export function sparkline(values: readonly number[], max: number, width: number): string {
+export function loadSparkline(values: readonly number[], max: number, width: number): string {
   if (values.length === 0 || max <= 0) return '';
   const columns = Math.min(width, values.length);
   return Array.from({ length: columns }, (_, column) => {
@@ -20,15 +20,17 @@ export function sparkline(values: readonly number[], max: number, width: number)
   }).join('');
 }
 
-function curveLines({ load }: Summary, { width, style }: Page): string[] {
+function curveLines({ load }: Summary, { width, style }: TerminalPage): string[] {
   const { planned, active } = load.curve;
   const max = Math.max(0, ...planned, ...active);
   if (max === 0) return [];
   const room = Math.max(10, Math.min(60, width - 28));
-  const activeLine = `    ${style.dim('active ')}  ${style.good(sparkline(active, max, room))}  ${style.dim(`peak ${formatCount(Math.max(0, ...active))}`)}`;
+  const activeLine = `    ${style.dim('active ')}  ${style.good(loadSparkline(active, max, room))}  ${style.dim(`peak ${formatCount(Math.max(0, ...active))}`)}`;
   // A report that was rebuilt without facts.json has no planned load.
-  return planned.some((level) => level > 0) ? [`    ${style.dim('planned')}  ${sparkline(planned, max, room)}`, activeLine] : [activeLine];
+  return planned.some((level) => level > 0)
+    ? [`    ${style.dim('planned')}  ${loadSparkline(planned, max, room)}`, activeLine]
+    : [activeLine];
 }
 
-export const loadLines = (summary: Summary, page: Page): string[] =>
+export const loadLines = (summary: Summary, page: TerminalPage): string[] =>
   summary.load.groups.length === 0 ? [] : [...sectionLines(loadTable(summary), page), ...curveLines(summary, page)];

@@ -1,11 +1,11 @@
 // The totals below the verdict of a compact summary: requests, checks, load, cost and artifacts, one labeled line each.
 
-import { clean } from '../../node/base/clean-text.ts';
+import { sanitizeLine } from '../../node/base/clean-text.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
-import { firstFew, formatCount, formatMs, formatPercent, formatRate, plural } from '../../node/report/units.ts';
+import { formatCount, formatMs, formatPercent, formatRate, plural, truncatedList } from '../../node/report/units.ts';
 import { failureRate } from '../../node/report/view/requests.ts';
 import { artifactStateText, costText } from '../../node/report/view/run.ts';
-import type { Page } from './page.ts';
+import type { TerminalPage } from './page.ts';
 import { artifactWarnings } from './summary-artifacts.ts';
 import { padRight, wrap, wrapItems } from './text.ts';
 
@@ -13,7 +13,7 @@ const LABEL_WIDTH = 11;
 const FAILED_CHECKS_SHOWN = 3;
 const ARTIFACT_GAPS_SHOWN = 2;
 
-export const labeled = (label: string, lines: readonly string[], { style }: Page): string[] =>
+export const labeled = (label: string, lines: readonly string[], { style }: TerminalPage): string[] =>
   lines.map((line, index) => `    ${padRight(style.dim(index === 0 ? label : ''), LABEL_WIDTH)}${line}`);
 
 function requestItems({ requests }: Summary): string[] {
@@ -38,8 +38,8 @@ function checkText({ categories }: Summary): string | null {
   const failing = checks
     .filter(({ name, failed }) => name !== undefined && failed > 0)
     .sort((left, right) => right.failed - left.failed)
-    .map(({ name, failed }) => `"${clean(name!)}" (${formatCount(failed)})`);
-  return failing.length === 0 ? passed : `${passed}; failed: ${firstFew(failing, FAILED_CHECKS_SHOWN, (rest) => ` and ${rest} more`)}`;
+    .map(({ name, failed }) => `"${sanitizeLine(name!)}" (${formatCount(failed)})`);
+  return failing.length === 0 ? passed : `${passed}; failed: ${truncatedList(failing, FAILED_CHECKS_SHOWN, (rest) => ` and ${rest} more`)}`;
 }
 
 function loadItems({ run, load: { total }, nodes }: Summary): string[] {
@@ -54,8 +54,8 @@ function loadItems({ run, load: { total }, nodes }: Summary): string[] {
   ];
 }
 
-export function totalLines(summary: Summary, page: Page): string[] {
-  const room = page.edge - LABEL_WIDTH - 6;
+export function totalLines(summary: Summary, page: TerminalPage): string[] {
+  const room = page.truncateAt - LABEL_WIDTH - 6;
   const sentence = (text: string | null): string[] => (text === null ? [] : wrap(text, room));
   const { artifacts } = summary;
   return [
@@ -66,7 +66,7 @@ export function totalLines(summary: Summary, page: Page): string[] {
     ...(artifacts === undefined
       ? []
       : [
-          ...labeled('artifacts', [clean(artifacts.store), artifactStateText(artifacts)], page),
+          ...labeled('artifacts', [sanitizeLine(artifacts.store), artifactStateText(artifacts)], page),
           ...artifactWarnings(artifacts, ARTIFACT_GAPS_SHOWN, page),
         ]),
   ];

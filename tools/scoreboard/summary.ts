@@ -5,10 +5,10 @@
 import type { Summary } from '../../node/report/summary-types.ts';
 import { browserTable, worstStreamTable } from '../../node/report/view/metrics.ts';
 import { costText, fileTable } from '../../node/report/view/run.ts';
-import { createPage, heading, joinSections, type Page, type PageFormat } from './page.ts';
+import { createPage, heading, joinSections, type TerminalFormat, type TerminalPage } from './page.ts';
 import { sectionLines } from './sections.ts';
 import { artifactLines } from './summary-artifacts.ts';
-import { hostLines, impactLines, stuckLines } from './summary-faults.ts';
+import { hostLines, impactLines, unhealedFaultLines } from './summary-faults.ts';
 import { errorLines, eventLines, locationLines, nodeLines } from './summary-health.ts';
 import { loadLines } from './summary-load.ts';
 import { categoryLines, thresholdLines } from './summary-metrics.ts';
@@ -17,17 +17,17 @@ import { headline, mainReasonLines, reasonLines, reportPath } from './summary-ve
 
 const COLUMNS_MAX = 140;
 
-function costLines(summary: Summary, page: Page): string[] {
+function costLines(summary: Summary, page: TerminalPage): string[] {
   const cost = costText(summary);
   return cost === null ? [] : [heading('COST', cost, page)];
 }
 
 /** Returns the lines without line endings. */
-export function renderSummary(summary: Summary, format: PageFormat): string[] {
+export function renderSummary(summary: Summary, format: TerminalFormat): string[] {
   const page = createPage(format, COLUMNS_MAX);
   const path = reportPath(summary);
   return joinSections([
-    stuckLines(summary, page),
+    unhealedFaultLines(summary, page),
     [headline(summary, page), ...summary.verdict.reasons.flatMap((reason) => reasonLines(reason, page))],
     thresholdLines(summary, page),
     impactLines(summary, page),

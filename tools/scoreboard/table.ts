@@ -3,7 +3,7 @@
 
 import { displayWidth, padLeft, padRight, splitAtWidth, truncate } from './text.ts';
 
-export interface Column {
+export interface TerminalColumn {
   readonly title: string;
   readonly align: 'left' | 'right';
   /** The column is dropped if the table is too wide, starting with the highest number. Columns without it always stay. */
@@ -12,13 +12,13 @@ export interface Column {
   readonly isFlexible?: boolean;
 }
 
-export interface Cell {
+export interface TerminalCell {
   readonly text: string;
   readonly paint?: (text: string) => string;
 }
 
 export interface TableInit {
-  readonly columns: readonly Column[];
+  readonly columns: readonly TerminalColumn[];
   readonly width: number;
   readonly indent: number;
   readonly paintTitle: (text: string) => string;
@@ -28,15 +28,15 @@ export interface TableInit {
   /** Text that does not fit in the flexible column continues on the next line instead of being truncated. */
   readonly isWrapped?: boolean;
 }
-export type Row = readonly Cell[];
+export type TerminalRow = readonly TerminalCell[];
 
 const GAP = 2;
 const FLEXIBLE_MIN = 8;
 
 /** The columns that remain, with their widths. */
-type Plan = readonly { readonly index: number; readonly width: number }[];
+type ColumnLayout = readonly { readonly index: number; readonly width: number }[];
 
-function layout({ columns, width, indent, hasTitles, flexibleWidthMin = 0 }: TableInit, rows: readonly Row[]): Plan {
+function layout({ columns, width, indent, hasTitles, flexibleWidthMin = 0 }: TableInit, rows: readonly TerminalRow[]): ColumnLayout {
   const natural = columns.map(({ title, isFlexible = false }, index) =>
     rows.reduce(
       (widest, row) => Math.max(widest, displayWidth(row[index]?.text ?? '')),
@@ -60,32 +60,34 @@ function layout({ columns, width, indent, hasTitles, flexibleWidthMin = 0 }: Tab
   });
 }
 
-function renderRow(init: TableInit, plan: Plan, cellAt: (index: number) => Cell): string {
-  const parts = plan.map(({ index, width }, position) => {
+function renderRow(init: TableInit, columnLayout: ColumnLayout, cellAt: (index: number) => TerminalCell): string {
+  const parts = columnLayout.map(({ index, width }, position) => {
     const { text, paint = (same: string) => same } = cellAt(index);
     const cut = truncate(text, width);
     // Color codes do not count toward the width. The last column needs no padding.
     if (init.columns[index]!.align === 'right') return padLeft(paint(cut), width);
-    return position === plan.length - 1 ? paint(cut) : padRight(paint(cut), width);
+    return position === columnLayout.length - 1 ? paint(cut) : padRight(paint(cut), width);
   });
   return (' '.repeat(init.indent) + parts.join(' '.repeat(GAP))).trimEnd();
 }
 
-function renderWrappedRow(init: TableInit, plan: Plan, row: Row): string[] {
-  const flexible = plan.find(({ index }) => init.columns[index]!.isFlexible);
-  const cellAt = (index: number): Cell => row[index] ?? { text: '' };
-  if (!init.isWrapped || flexible === undefined) return [renderRow(init, plan, cellAt)];
+function renderWrappedRow(init: TableInit, columnLayout: ColumnLayout, row: TerminalRow): string[] {
+  const flexible = columnLayout.find(({ index }) => init.columns[index]!.isFlexible);
+  const cellAt = (index: number): TerminalCell => row[index] ?? { text: '' };
+  if (!init.isWrapped || flexible === undefined) return [renderRow(init, columnLayout, cellAt)];
   const cell = cellAt(flexible.index);
   return splitAtWidth(cell.text, flexible.width).map((text, line) =>
-    renderRow(init, plan, (index) => (index === flexible.index ? { ...cell, text } : line === 0 ? cellAt(index) : { text: '' })),
+    renderRow(init, columnLayout, (index) => (index === flexible.index ? { ...cell, text } : line === 0 ? cellAt(index) : { text: '' })),
   );
 }
 
 /** Renders several tables with a shared layout, so that their columns line up. */
-export function renderTables(init: TableInit, tables: readonly (readonly Row[])[]): string[][] {
-  const plan = layout(init, tables.flat());
-  const titles = init.hasTitles ? [renderRow(init, plan, (index) => ({ text: init.columns[index]!.title, paint: init.paintTitle }))] : [];
-  return tables.map((rows) => (rows.length === 0 ? [] : [...titles, ...rows.flatMap((row) => renderWrappedRow(init, plan, row))]));
+export function renderTables(init: TableInit, tables: readonly (readonly TerminalRow[])[]): string[][] {
+  const columnLayout = layout(init, tables.flat());
+  const titles = init.hasTitles
+    ? [renderRow(init, columnLayout, (index) => ({ text: init.columns[index]!.title, paint: init.paintTitle }))]
+    : [];
+  return tables.map((rows) => (rows.length === 0 ? [] : [...titles, ...rows.flatMap((row) => renderWrappedRow(init, columnLayout, row))]));
 }
 
-export const renderTable = (init: TableInit, rows: readonly Row[]): string[] => renderTables(init, [rows])[0]!;
+export const renderTable = (init: TableInit, rows: readonly TerminalRow[]): string[] => renderTables(init, [rows])[0]!;

@@ -36,7 +36,7 @@ export const padRight = (text: string, width: number): string => text + ' '.repe
 export const padLeft = (text: string, width: number): string => ' '.repeat(Math.max(0, width - displayWidth(text))) + text;
 
 /** Places `left` and `right` at the two ends of a line. `right` is dropped if it does not fit. */
-export function spread(left: string, right: string, width: number): string {
+export function justify(left: string, right: string, width: number): string {
   const room = width - displayWidth(left) - displayWidth(right);
   return room >= 2 ? left + ' '.repeat(room) + right : left;
 }

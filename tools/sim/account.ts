@@ -6,30 +6,30 @@ import { hasNumber } from '../../node/base/number-set.ts';
 import { toTrueMs } from './clock.ts';
 import { numbersOf } from './disk.ts';
 import { groupName, skipHistory, windowAt } from './load-windows.ts';
-import type { ShardRun, SimNode, World } from './world.ts';
+import type { ShardRun, SimNode, SimWorld } from './world.ts';
 
 export const STEP_MS = 250;
 
 /** A window that a pause has lengthened shows only the level at its end, so earlier load in it is unknown. */
 const PAUSED_MS = 1500;
 
-export interface GroupAccount {
+export interface GroupGroundTruth {
   readonly group: string;
   /** The number of planned endpoints, and of those that ever started. */
   readonly planned: number;
   readonly everRan: number;
   /** Endpoint counts for each STEP_MS from T0 to the end of the load. */
-  readonly wanted: Float64Array;
+  readonly plannedLevels: Float64Array;
   readonly ran: Float64Array;
   readonly known: Float64Array;
   /** Starts in counted windows. A shard that restarts counts again. */
   startsKnown: number;
 }
 
-export interface Account {
-  readonly groups: readonly GroupAccount[];
+export interface GroundTruth {
+  readonly groups: readonly GroupGroundTruth[];
   /** Endpoints that were lost with their worker, in counted windows. */
-  readonly tornOff: number;
+  readonly lostWithWorker: number;
   /** Whether a node was paused while its load ran. */
   readonly hasPause: boolean;
   /**
@@ -47,7 +47,7 @@ function add(levels: Float64Array, fromMs: number, toMs: number, count: number):
 }
 
 /** Returns the numbers of the windows that overlap a shard's run. */
-function windowsOf(world: World, node: SimNode, { beginMs, endMs }: ShardRun): number[] {
+function windowsOf(world: SimWorld, node: SimNode, { beginMs, endMs }: ShardRun): number[] {
   const { windows } = node.ghost;
   const numbers: number[] = [];
   for (
@@ -60,48 +60,52 @@ function windowsOf(world: World, node: SimNode, { beginMs, endMs }: ShardRun): n
 }
 
 /** Returns T0 and the end of the load in true time, as the evaluating node knows them. Null if load never started. */
-export function loadSpan(judge: SimNode): { readonly t0Ms: number; readonly endMs: number } | null {
-  const { chain, clock } = judge.state!;
+export function loadSpan(evaluator: SimNode): { readonly t0Ms: number; readonly endMs: number } | null {
+  const { chain, clock } = evaluator.state!;
   const drained = chain.decisions.find((entry) => entry.kind === 'phase' && entry.body.phase === 'draining');
   if (chain.t0SwarmMs === null || drained?.kind !== 'phase') return null;
-  const trueMs = (swarmMs: number): number => toTrueMs(judge.clock, swarmMs - clock.offsetMs);
+  const trueMs = (swarmMs: number): number => toTrueMs(evaluator.clock, swarmMs - clock.offsetMs);
   return { t0Ms: trueMs(chain.t0SwarmMs), endMs: trueMs(drained.body.atSwarmMs) };
 }
 
-export function accountOf(world: World, judge: SimNode, { t0Ms, endMs }: { readonly t0Ms: number; readonly endMs: number }): Account {
+export function groundTruthOf(
+  world: SimWorld,
+  evaluator: SimNode,
+  { t0Ms, endMs }: { readonly t0Ms: number; readonly endMs: number },
+): GroundTruth {
   const size = indexAt(endMs - t0Ms, Number.MAX_SAFE_INTEGER);
-  const groups = new Map<number, { -readonly [K in keyof GroupAccount]: GroupAccount[K] }>();
+  const groups = new Map<number, { -readonly [K in keyof GroupGroundTruth]: GroupGroundTruth[K] }>();
   const unknown = new Map<SimNode, Set<number>>();
-  let tornOff = 0;
+  let lostWithWorker = 0;
   let hasPause = false;
   for (const { id, kind, groupIndex, count, startMs, stopMs } of world.spec.plan.shards) {
     if (kind !== 'endpoints') continue;
     const levels = (): Float64Array => new Float64Array(size);
     const name = groupName(groupIndex);
-    const made = { group: name, planned: 0, everRan: 0, wanted: levels(), ran: levels(), known: levels(), startsKnown: 0 };
-    const account = groups.get(groupIndex) ?? made;
-    groups.set(groupIndex, account);
-    account.planned += count;
-    if (world.runs[id]!.length > 0) account.everRan += count;
-    add(account.wanted, startMs, stopMs, count);
+    const made = { group: name, planned: 0, everRan: 0, plannedLevels: levels(), ran: levels(), known: levels(), startsKnown: 0 };
+    const truth = groups.get(groupIndex) ?? made;
+    groups.set(groupIndex, truth);
+    truth.planned += count;
+    if (world.runs[id]!.length > 0) truth.everRan += count;
+    add(truth.plannedLevels, startMs, stopMs, count);
     for (const run of world.runs[id]!) {
-      add(account.ran, run.beginMs - t0Ms, run.endMs - t0Ms, count);
+      add(truth.ran, run.beginMs - t0Ms, run.endMs - t0Ms, count);
       const node = world.nodes[run.nodeIndex]!;
-      const merged = numbersOf(judge.disk.counted, node.id);
+      const merged = numbersOf(evaluator.disk.counted, node.id);
       const missed = unknown.get(node) ?? new Set();
       unknown.set(node, missed);
       const first = windowAt(node.ghost.windows, run.beginMs);
-      if (hasNumber(merged, first)) account.startsKnown += count;
-      if (run.isTornOff && hasNumber(merged, windowAt(node.ghost.windows, run.endMs))) tornOff += count;
+      if (hasNumber(merged, first)) truth.startsKnown += count;
+      if (run.isLostWithWorker && hasNumber(merged, windowAt(node.ghost.windows, run.endMs))) lostWithWorker += count;
       for (const number of windowsOf(world, node, run)) {
         const { openedMs, closedMs } = node.ghost.windows[number]!;
         const fromMs = Math.max(openedMs, run.beginMs) - t0Ms;
         if (!hasNumber(merged, number)) {
           if (closedMs > t0Ms) missed.add(number);
-        } else if (closedMs - openedMs < PAUSED_MS) add(account.known, fromMs, Math.min(closedMs, run.endMs) - t0Ms, count);
+        } else if (closedMs - openedMs < PAUSED_MS) add(truth.known, fromMs, Math.min(closedMs, run.endMs) - t0Ms, count);
         else hasPause = true;
       }
     }
   }
-  return { groups: [...groups.values()], tornOff, hasPause, unknown };
+  return { groups: [...groups.values()], lostWithWorker, hasPause, unknown };
 }

@@ -2,7 +2,7 @@
 // at equal times, so that every run is reproducible. Nothing waits in real time; the clock jumps from one action to the
 // next. Actions cannot be canceled, so one that may become obsolete checks this when it runs.
 
-export interface Agenda {
+export interface EventQueue {
   /** True time in milliseconds: the time of the running action. */
   readonly nowMs: number;
   readonly size: number;
@@ -53,7 +53,7 @@ function popFirst(heap: Item[]): Item {
   return first;
 }
 
-export function createAgenda(): Agenda {
+export function createEventQueue(): EventQueue {
   const heap: Item[] = [];
   let nowMs = 0;
   let order = 0;

@@ -3,7 +3,7 @@
 // signature is valid if `mockSignCommand` made it; the P7 faults forge one by writing any other bytes.
 
 import { hashString } from '../../node/base/rng.ts';
-import type { Entry, EntryDraft, Order, SignedOrder } from '../../node/core/messages.ts';
+import type { Entry, EntryDraft, OperatorCommand, SignedCommand } from '../../node/core/messages.ts';
 
 const NO_SIGNATURE = new Uint8Array(0);
 const OPERATOR_KEY = 0x5eed;
@@ -22,18 +22,18 @@ export function seal(draft: EntryDraft): Entry {
   return { ...draft, hash: hex(hashString(text)) + hex(hashString(text, 1)), sig: NO_SIGNATURE } as Entry;
 }
 
-const signatureOf = (order: Order): number => hashString(JSON.stringify(order, canonical), OPERATOR_KEY);
+const signatureOf = (order: OperatorCommand): number => hashString(JSON.stringify(order, canonical), OPERATOR_KEY);
 
-export function signOrder(order: Order): SignedOrder {
+export function mockSignCommand(order: OperatorCommand): SignedCommand {
   const value = signatureOf(order);
   return { order, signature: Uint8Array.of(value >>> 24, (value >>> 16) & 255, (value >>> 8) & 255, value & 255) };
 }
 
 /** Returns a command with an invalid signature, as an attacker without the operator's key could make. */
-export const forgeOrder = (order: Order): SignedOrder => ({ order, signature: Uint8Array.of(1, 2, 3, 4) });
+export const forgeCommand = (order: OperatorCommand): SignedCommand => ({ order, signature: Uint8Array.of(1, 2, 3, 4) });
 
 /** The NodeConfig.verifyCommand of every simulated node. */
-export function verifyOrder(signed: SignedOrder): boolean {
+export function mockVerifyCommand(signed: SignedCommand): boolean {
   const [a = 0, b = 0, c = 0, d = 0] = signed.signature;
   return signed.signature.length === 4 && ((a << 24) | (b << 16) | (c << 8) | d) >>> 0 === signatureOf(signed.order);
 }

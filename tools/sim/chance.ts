@@ -2,32 +2,32 @@
 
 import { createRng, hashInts, type Rng } from '../../node/base/rng.ts';
 
-export interface Chance {
+export interface SimRandom {
   /** True with probability `p`. */
-  yes(p: number): boolean;
+  bernoulli(p: number): boolean;
   /** Uniform in [low, high). */
   between(low: number, high: number): number;
   /** Uniform integer in [low, high]. */
-  whole(low: number, high: number): number;
+  integer(low: number, high: number): number;
   /** Skewed toward `low` (the square of a uniform), so large values are rare. */
-  mostlyLow(low: number, high: number): number;
+  skewedLow(low: number, high: number): number;
   pick<T>(items: readonly T[]): T;
 }
 
 /** Creates an independent stream per `purpose`, so that adding a draw in one component does not change the draws of others. */
-export function createChance(seed: number, purpose: number): Chance {
+export function createSimRandom(seed: number, purpose: number): SimRandom {
   const rng: Rng = createRng(hashInts(seed, purpose));
   const between = (low: number, high: number): number => low + rng.float() * (high - low);
   return {
-    yes: (p) => p > 0 && rng.float() < p,
+    bernoulli: (p) => p > 0 && rng.float() < p,
     between,
-    whole: (low, high) => low + rng.below(high - low + 1),
-    mostlyLow: (low, high) => low + rng.float() ** 2 * (high - low),
+    integer: (low, high) => low + rng.below(high - low + 1),
+    skewedLow: (low, high) => low + rng.float() ** 2 * (high - low),
     pick: (items) => items[rng.below(items.length)]!,
   };
 }
 
-export const PURPOSE = {
+export const RANDOM_STREAM = {
   draw: 1,
   plan: 2,
   faults: 3,

@@ -1,7 +1,7 @@
 // The cost model for latency and CPU time in simulations that enable it (`SimSpec.costs`). It omits TCP slow start,
 // libp2p's idle work, garbage collection, and the load itself, which runs in other processes.
 
-import { createChance, PURPOSE } from './chance.ts';
+import { createSimRandom, RANDOM_STREAM } from './chance.ts';
 
 /**
  * CPU milliseconds on one thread. "Measured" values come from a complete seed node (Noise, yamux, codec, LevelDB,
@@ -62,15 +62,15 @@ export interface CostSpec {
 }
 
 /** The fraction of ordinary seeds that use the cost model. They run a little slower. */
-const DRAWN_SHARE = 0.2;
+const COST_MODEL_FRACTION = 0.2;
 
 /** Draws the cost model of an ordinary seed: nodes in up to six regions, or no model. */
 export function drawCosts(seed: number, nodeCount: number): { costs?: CostSpec } {
-  const chance = createChance(seed, PURPOSE.costs);
-  if (!chance.yes(DRAWN_SHARE)) return {};
-  const regionCount = chance.whole(1, REGIONS.length);
-  const regions = Array.from({ length: nodeCount }, () => chance.whole(0, regionCount - 1));
-  return { costs: { regions, syncMs: chance.mostlyLow(0.5, 10) } };
+  const random = createSimRandom(seed, RANDOM_STREAM.costs);
+  if (!random.bernoulli(COST_MODEL_FRACTION)) return {};
+  const regionCount = random.integer(1, REGIONS.length);
+  const regions = Array.from({ length: nodeCount }, () => random.integer(0, regionCount - 1));
+  return { costs: { regions, syncMs: random.skewedLow(0.5, 10) } };
 }
 
 export const oneWayMs = ({ regions }: CostSpec, from: number, to: number): number => ROUND_TRIP_MS[regions[from]!]![regions[to]!]! / 2;

@@ -5,13 +5,13 @@
 import { addNumber } from '../../node/base/number-set.ts';
 import { isLargeSwarm } from '../../node/core/config.ts';
 import type { NodeId } from '../../node/core/messages.ts';
-import { checkArrival, type Gate } from '../../node/delivery/gate.ts';
+import { checkArrival, type DeliveryGate } from '../../node/delivery/gate.ts';
 import {
   batchBytes,
   type DeliveryMessage,
+  type DeliveryProofs,
   type DeliveryView,
   frameBytes,
-  type Proofs,
   type ProvenFrame,
   splitFrames,
   type WindowGroup,
@@ -23,14 +23,14 @@ import { createStatusTracker, type StatusTracker, takeStatus } from '../../node/
 import { keepsLog, watchDeliveryView } from '../../node/delivery/view.ts';
 import { windowBudgetBytes } from '../../node/report/disk-estimate.ts';
 import type { NodeWindow } from '../../node/report/merge-windows.ts';
-import { alarm } from './checkers/checker.ts';
+import { failGuarantee } from './checkers/checker.ts';
 import { toNodeMs, toTrueMs } from './clock.ts';
 import { CARRIER_BYTES, COST_MS, IDLE_WINDOW_BYTES, REMAINDER_BYTES, WINDOW_BYTES } from './costs.ts';
 import { addRange, numbersOf, storeBatch } from './disk.ts';
 import { onStatisticsThread, syncTimeMs } from './event-loop.ts';
 import { transmit } from './network.ts';
 import type { SimSpec } from './spec.ts';
-import { isUp, type SimNode, type World } from './world.ts';
+import { isUp, type SimNode, type SimWorld } from './world.ts';
 
 /** The author and origin of the batches that represent a synthetic history. */
 export const HISTORY_AUTHOR = 'history';
@@ -47,16 +47,16 @@ const PAYLOADS = {
 /** No simulated node forges windows, so a proof only indicates its kind and costs nothing to check. */
 export const SIGNED = new Uint8Array(0);
 const ENTRUSTED = new Uint8Array(0);
-const PROOFS: Proofs = {
+const PROOFS: DeliveryProofs = {
   checkWindow: ({ frame }) => (frame.proof === ENTRUSTED ? 'entrusted' : 'signed'),
   signBatch: () => SIGNED,
   isBatchSigned: () => true,
 };
 
 /** The delivery state of one process. */
-export interface Delivery {
+export interface SimDelivery {
   readonly nextView: () => DeliveryView | null;
-  readonly gate: Gate;
+  readonly gate: DeliveryGate;
   readonly sender: SenderState;
   replica: ReplicaState | null;
   readonly tracker: StatusTracker;
@@ -68,18 +68,18 @@ export interface Delivery {
 export const isMerging = (spec: SimSpec): boolean =>
   isLargeSwarm(spec) || (spec.costs === undefined && spec.seed % MERGING_SEED_EVERY === 2);
 
-const nowOf = (world: World, node: SimNode): number => toNodeMs(node.clock, world.agenda.nowMs);
+const nowOf = (world: SimWorld, node: SimNode): number => toNodeMs(node.clock, world.eventQueue.nowMs);
 
 /** Runs `run` in the event loop of the current process, after `delayMs`. */
-function inLoop(world: World, node: SimNode, delayMs: number, run: () => void): void {
-  const { life } = node;
-  world.agenda.after(delayMs, () => {
-    if (node.life === life) world.deliver(node, { type: 'job', costMs: 0, run });
+function inLoop(world: SimWorld, node: SimNode, delayMs: number, run: () => void): void {
+  const { incarnation } = node;
+  world.eventQueue.after(delayMs, () => {
+    if (node.incarnation === incarnation) world.deliver(node, { type: 'job', costMs: 0, run });
   });
 }
 
 /** Merges windows into one group per region. */
-function merge(world: World, windows: readonly NodeWindow[]): (readonly NodeWindow[])[] {
+function merge(world: SimWorld, windows: readonly NodeWindow[]): (readonly NodeWindow[])[] {
   const { costs } = world.spec;
   if (costs === undefined) return [windows];
   const byRegion = Map.groupBy(windows, ({ node }) => costs.regions[world.nodeById.get(node)!.index]);
@@ -93,7 +93,7 @@ function merge(world: World, windows: readonly NodeWindow[]): (readonly NodeWind
   return [...byRegion.values()].map((group) => (group.length === 1 ? group : group.map(shrink)));
 }
 
-export function startDelivery(world: World, node: SimNode): void {
+export function startDelivery(world: SimWorld, node: SimNode): void {
   node.disk.counted.clear();
   node.delivery = {
     nextView: watchDeliveryView(node.state!, isMerging(world.spec)),
@@ -106,12 +106,12 @@ export function startDelivery(world: World, node: SimNode): void {
   };
 }
 
-function openReplica(world: World, node: SimNode): void {
+function openReplica(world: SimWorld, node: SimNode): void {
   const delivery = node.delivery!;
   const state = node.state!;
   const config: ReplicaConfig = {
     self: node.id,
-    incarnation: node.life,
+    incarnation: node.incarnation,
     merge: (windows) => merge(world, windows),
     proofs: PROOFS,
     isMember: (author) => state.facts.hellos.has(author),
@@ -124,7 +124,7 @@ function openReplica(world: World, node: SimNode): void {
 }
 
 /** Called when the effects of a step of the core are performed. */
-export function updateDeliveryView(world: World, node: SimNode): void {
+export function updateDeliveryView(world: SimWorld, node: SimNode): void {
   const delivery = node.delivery!;
   const view = delivery.nextView();
   if (view === null) return;
@@ -133,11 +133,11 @@ export function updateDeliveryView(world: World, node: SimNode): void {
   runReplica(world, node, { type: 'view', view }, 0);
 }
 
-function wake(world: World, node: SimNode, part: 'sender' | 'replica', wakeAtMs: number, tick: () => void): void {
+function wake(world: SimWorld, node: SimNode, part: 'sender' | 'replica', wakeAtMs: number, tick: () => void): void {
   const { timerAtMs } = node.delivery!;
   if (wakeAtMs >= timerAtMs[part]) return;
   timerAtMs[part] = wakeAtMs;
-  inLoop(world, node, Math.max(0, toTrueMs(node.clock, wakeAtMs) - world.agenda.nowMs) + 1, () => {
+  inLoop(world, node, Math.max(0, toTrueMs(node.clock, wakeAtMs) - world.eventQueue.nowMs) + 1, () => {
     if (timerAtMs[part] !== wakeAtMs) return;
     timerAtMs[part] = Number.POSITIVE_INFINITY;
     tick();
@@ -150,19 +150,19 @@ function messageBytes(message: DeliveryMessage): number {
   return message.type === 'ack' ? ENVELOPE_BYTES : 10 * ENVELOPE_BYTES;
 }
 
-function send(world: World, node: SimNode, to: NodeId, message: DeliveryMessage): void {
+function send(world: SimWorld, node: SimNode, to: NodeId, message: DeliveryMessage): void {
   const bytes = messageBytes(message);
   if (to === node.id) inLoop(world, node, 0, () => receive(world, node, to, message));
   else transmit(world, node, to, bytes, (target) => receiveFromPeer(world, target, node.id, message, bytes));
 }
 
-function receiveFromPeer(world: World, node: SimNode, from: NodeId, message: DeliveryMessage, bytes: number): void {
+function receiveFromPeer(world: SimWorld, node: SimNode, from: NodeId, message: DeliveryMessage, bytes: number): void {
   const { gate, sender } = node.delivery!;
   const arrival = { from, role: node.state!.facts.hellos.get(from)?.body.role ?? null, type: message.type, bytes };
   if (checkArrival(gate, sender.view, arrival, nowOf(world, node)) === null) receive(world, node, from, message);
 }
 
-function receive(world: World, node: SimNode, from: NodeId, message: DeliveryMessage): void {
+function receive(world: SimWorld, node: SimNode, from: NodeId, message: DeliveryMessage): void {
   if (message.type !== 'ack') {
     const merged = message.type === 'windows' && message.isFirstOffer && isMerging(world.spec) ? message.frames : [];
     const bytes = merged.reduce((sum, { payload }) => sum + payload.length, 0);
@@ -173,7 +173,7 @@ function receive(world: World, node: SimNode, from: NodeId, message: DeliveryMes
   if (from === sender.view.coordinator) world.step(node, { type: 'windows-confirmed', nowMs: 0, by: from, upTo: sender.confirmed });
 }
 
-export function runSender(world: World, node: SimNode, event: SenderEvent): void {
+export function runSender(world: SimWorld, node: SimNode, event: SenderEvent): void {
   const { sender } = node.delivery!;
   const payloadOf = (number: number): Uint8Array =>
     world.spec.costs === undefined ? EMPTY : number <= node.ghost.idleWindowLast ? PAYLOADS.idle : PAYLOADS.raw;
@@ -192,35 +192,35 @@ export function runSender(world: World, node: SimNode, event: SenderEvent): void
 }
 
 /** Adds the synthetic windows of every node (history.ts) once their last batch is counted. */
-function countHistory({ history }: World, { disk, delivery }: SimNode): void {
+function countHistory({ history }: SimWorld, { disk, delivery }: SimNode): void {
   for (const [author, range] of history?.ranges ?? []) {
     for (const byNode of [disk.stored, disk.counted, delivery!.replica!.held]) addRange(numbersOf(byNode, author), range);
     delivery!.tracker.changed.add(author);
   }
 }
 
-export function countGroups(world: World, node: SimNode, groups: readonly WindowGroup[]): void {
+export function countGroups(world: SimWorld, node: SimNode, groups: readonly WindowGroup[]): void {
   for (const group of groups) {
     for (const { node: author, frame } of group) {
       if (!addNumber(numbersOf(node.disk.counted, author), frame.number))
-        alarm('P6', `${node.id} counts window ${frame.number} of ${author} twice`);
+        failGuarantee('P6', `${node.id} counts window ${frame.number} of ${author} twice`);
       if (author !== HISTORY_AUTHOR) node.delivery!.tracker.changed.add(author);
       else if (frame.number === world.history?.seconds) countHistory(world, node);
     }
   }
 }
 
-function foldMs({ history, spec }: World, group: WindowGroup): number {
+function aggregationMs({ history, spec }: SimWorld, group: WindowGroup): number {
   const count = group[0]?.node === HISTORY_AUTHOR ? (history?.ranges.size ?? 0) : group.length;
   return count * (count > 1 && isMerging(spec) ? COST_MS.foldMergedWindow : COST_MS.foldWindow);
 }
 
-function write(world: World, node: SimNode, batches: ReplicaEffects['write']): void {
+function write(world: SimWorld, node: SimNode, batches: ReplicaEffects['write']): void {
   // A crash before the sync may leave any prefix of the write.
-  const early = world.chance.disk.whole(0, batches.length);
+  const early = world.random.disk.integer(0, batches.length);
   for (const batch of batches.slice(0, early)) storeBatch(node.disk, batch);
   const groups = batches.flatMap((batch) => batch.groups);
-  const costMs = groups.reduce<number>((sum, group) => sum + foldMs(world, group), COST_MS.write);
+  const costMs = groups.reduce<number>((sum, group) => sum + aggregationMs(world, group), COST_MS.write);
   world.counts.mergedGroups += groups.filter(({ length }) => length > 1).length;
   inLoop(world, node, syncTimeMs(world, node), () => {
     for (const batch of batches.slice(early)) storeBatch(node.disk, batch);
@@ -228,7 +228,7 @@ function write(world: World, node: SimNode, batches: ReplicaEffects['write']): v
   });
 }
 
-function report(world: World, node: SimNode, delivery: Delivery, replica: ReplicaState): void {
+function report(world: SimWorld, node: SimNode, delivery: SimDelivery, replica: ReplicaState): void {
   const status = takeStatus(replica, delivery.tracker);
   if (status === null) return;
   delivery.reportsWaiting += 1;
@@ -238,7 +238,7 @@ function report(world: World, node: SimNode, delivery: Delivery, replica: Replic
   });
 }
 
-function runReplica(world: World, node: SimNode, event: ReplicaEvent, costMs: number): void {
+function runReplica(world: SimWorld, node: SimNode, event: ReplicaEvent, costMs: number): void {
   const delivery = node.delivery!;
   const { replica } = delivery;
   if (replica === null) return;
@@ -246,7 +246,7 @@ function runReplica(world: World, node: SimNode, event: ReplicaEvent, costMs: nu
     if (!isUp(node)) return;
     const stepped = stepReplica(replica, event, nowOf(world, node));
     const effects = world.sabotage.replica?.(stepped, world) ?? stepped;
-    for (const offense of effects.offenses) alarm('P7', `${node.id} accuses the honest ${offense.node} of ${offense.kind}`);
+    for (const offense of effects.offenses) failGuarantee('P7', `${node.id} accuses the honest ${offense.node} of ${offense.kind}`);
     if (effects.write.length > 0) write(world, node, effects.write);
     countGroups(world, node, effects.count);
     for (const { to, origin, first, last } of effects.sendBatches) {

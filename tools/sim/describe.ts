@@ -1,6 +1,6 @@
 // Formats events and effects for transcripts, as one short line per step.
 
-import type { Effects, NodeEvent, Report, Start } from '../../node/core/events.ts';
+import type { Effects, NodeEvent, NodeReportEvent, StartEffect } from '../../node/core/events.ts';
 import type { Claim, Entry, Gossip, Message } from '../../node/core/messages.ts';
 
 const claimText = (claim: Claim): string => `${claim.shard}.${claim.epoch}`;
@@ -92,7 +92,7 @@ export function describeEvent(event: NodeEvent): string {
   }
 }
 
-function startText(start: Start): string {
+function startText(start: StartEffect): string {
   switch (start.what) {
     case 'prepare':
       return `prepare ${claimsText(start.claims)}`;
@@ -110,7 +110,7 @@ function startText(start: Start): string {
   }
 }
 
-function reportText(report: Report): string {
+function reportText(report: NodeReportEvent): string {
   const { event, ...facts } = report;
   return `${event}${JSON.stringify(facts)}`;
 }

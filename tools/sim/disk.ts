@@ -3,24 +3,24 @@
 // in events.ts).
 
 import { addNumber, createNumberSet, type NumberSet } from '../../node/base/number-set.ts';
-import type { Restored } from '../../node/core/events.ts';
+import type { RestoredState } from '../../node/core/events.ts';
 import type { Entry, NodeId } from '../../node/core/messages.ts';
-import type { Batch, Origin, Range } from '../../node/delivery/messages.ts';
-import type { Chance } from './chance.ts';
+import type { BatchOrigin, WindowBatch, WindowRange } from '../../node/delivery/messages.ts';
+import type { SimRandom } from './chance.ts';
 
-interface Kept {
+interface ReplicatedEntry {
   readonly entry: Entry;
   readonly atMs: number;
 }
 
-export interface Disk {
+export interface SimDisk {
   readonly own: Entry[];
-  kept: Kept[];
+  kept: ReplicatedEntry[];
   /** Highest window number in the node's spool. */
   windowLast: number;
   /** The batch log, in file order and by origin. */
-  readonly batches: Batch[];
-  readonly byOrigin: Map<Origin, Batch[]>;
+  readonly batches: WindowBatch[];
+  readonly byOrigin: Map<BatchOrigin, WindowBatch[]>;
   /** By author: the windows in the batch log, and those that the current process has aggregated. */
   readonly stored: Map<NodeId, NumberSet>;
   readonly counted: Map<NodeId, NumberSet>;
@@ -29,7 +29,7 @@ export interface Disk {
 /** How long an unsynced write may stay in memory. Older ones are durable. */
 const UNSYNCED_MS = 3000;
 
-export const createDisk = (): Disk => ({
+export const createDisk = (): SimDisk => ({
   own: [],
   kept: [],
   windowLast: 0,
@@ -45,7 +45,7 @@ export function numbersOf(byNode: Map<NodeId, NumberSet>, node: NodeId): NumberS
   return numbers;
 }
 
-export function addRange({ intervals }: NumberSet, range: Range): void {
+export function addRange({ intervals }: NumberSet, range: WindowRange): void {
   const sorted = [...intervals.splice(0), { ...range }].sort((a, b) => a.first - b.first);
   for (const next of sorted) {
     const before = intervals.at(-1);
@@ -54,7 +54,7 @@ export function addRange({ intervals }: NumberSet, range: Range): void {
   }
 }
 
-export function storeBatch(disk: Disk, batch: Batch): void {
+export function storeBatch(disk: SimDisk, batch: WindowBatch): void {
   disk.batches.push(batch);
   const log = disk.byOrigin.get(batch.origin) ?? [];
   disk.byOrigin.set(batch.origin, log);
@@ -63,19 +63,19 @@ export function storeBatch(disk: Disk, batch: Batch): void {
 }
 
 /** Yields the numbers of the windows of `node` that are in the report of the node with this disk. */
-export function* countedNumbers({ counted }: Disk, node: NodeId): Generator<number> {
+export function* countedNumbers({ counted }: SimDisk, node: NodeId): Generator<number> {
   for (const { first, last } of counted.get(node)?.intervals ?? []) for (let number = first; number <= last; number++) yield number;
 }
 
 /** Drops a random suffix of the unsynced entries. */
-export function loseUnsynced(disk: Disk, nowMs: number, chance: Chance): number {
+export function loseUnsynced(disk: SimDisk, nowMs: number, random: SimRandom): number {
   let safe = disk.kept.length;
   while (safe > 0 && disk.kept[safe - 1]!.atMs > nowMs - UNSYNCED_MS) safe -= 1;
-  const lost = Math.floor((disk.kept.length - safe) * chance.between(0, 1.0001));
+  const lost = Math.floor((disk.kept.length - safe) * random.between(0, 1.0001));
   disk.kept.length -= lost;
   return lost;
 }
 
-export function restoredFrom(disk: Disk): Restored {
+export function restoredFrom(disk: SimDisk): RestoredState {
   return { entries: [...disk.own, ...disk.kept.map((kept) => kept.entry)], windowLast: disk.windowLast };
 }

@@ -1,10 +1,10 @@
 // Draws the fault schedule of a seed: kind, time, target and duration. The weights favor faults that break protocols in
 // practice (partitions, pauses, coordinator crashes). Faults that simply end a run are rare, so that most runs get far.
 
-import { type Chance, createChance, PURPOSE } from './chance.ts';
+import { createSimRandom, RANDOM_STREAM, type SimRandom } from './chance.ts';
 import type { FaultKind, FaultSpec } from './spec.ts';
 
-interface FaultShape {
+interface FaultProfile {
   readonly kind: FaultKind;
   readonly weight: number;
   readonly durationMs: readonly [number, number];
@@ -17,7 +17,7 @@ const NONE = [0, 0] as const;
  * The meaning of `amount` depends on the kind: the fraction of nodes on one side, sync delay in ms, loss rate or scale
  * factor (see faults.ts).
  */
-const SHAPES: readonly FaultShape[] = [
+const PROFILES: readonly FaultProfile[] = [
   { kind: 'partition', weight: 10, durationMs: [300, 25_000], amount: [0.05, 0.6] },
   { kind: 'one-way', weight: 6, durationMs: [300, 20_000], amount: [0.05, 0.6] },
   { kind: 'isolate', weight: 8, durationMs: [300, 25_000], amount: NONE },
@@ -38,33 +38,33 @@ const SHAPES: readonly FaultShape[] = [
 ];
 
 const HARMLESS_KINDS: ReadonlySet<FaultKind> = new Set(['collect-garbage', 'forged-order', 'intruder', 'clock-jumped']);
-export const ALL: readonly FaultShape[] = SHAPES;
+export const ALL_FAULTS: readonly FaultProfile[] = PROFILES;
 /** A run with only these faults must end like one without faults. */
-export const HARMLESS: readonly FaultShape[] = SHAPES.filter((shape) => HARMLESS_KINDS.has(shape.kind));
+export const HARMLESS_FAULTS: readonly FaultProfile[] = PROFILES.filter((profile) => HARMLESS_KINDS.has(profile.kind));
 
-function drawShape(chance: Chance, shapes: readonly FaultShape[]): FaultShape {
-  let left = chance.between(
+function drawProfile(random: SimRandom, profiles: readonly FaultProfile[]): FaultProfile {
+  let left = random.between(
     0,
-    shapes.reduce((sum, shape) => sum + shape.weight, 0),
+    profiles.reduce((sum, profile) => sum + profile.weight, 0),
   );
-  for (const shape of shapes) {
-    left -= shape.weight;
-    if (left < 0) return shape;
+  for (const profile of profiles) {
+    left -= profile.weight;
+    if (left < 0) return profile;
   }
-  return shapes[0]!;
+  return profiles[0]!;
 }
 
 /** Uses a separate random stream, so that recorded seeds keep drawing the same other faults. New fault kinds should do the same. */
 function drawWorkerCrashes(seed: number, nodeCount: number, healMs: number): FaultSpec[] {
-  const chance = createChance(seed, PURPOSE.workerFaults);
-  const count = chance.yes(0.25) ? chance.whole(1, 3) : 0;
+  const random = createSimRandom(seed, RANDOM_STREAM.workerFaults);
+  const count = random.bernoulli(0.25) ? random.integer(1, 3) : 0;
   return Array.from(
     { length: count },
     (): FaultSpec => ({
       kind: 'worker-crash',
-      atMs: Math.round(chance.between(200, healMs)),
-      durationMs: Math.round(chance.between(100, 1_500)),
-      target: chance.whole(0, nodeCount - 1),
+      atMs: Math.round(random.between(200, healMs)),
+      durationMs: Math.round(random.between(100, 1_500)),
+      target: random.integer(0, nodeCount - 1),
       amount: 0,
     }),
   );
@@ -72,34 +72,34 @@ function drawWorkerCrashes(seed: number, nodeCount: number, healMs: number): Fau
 
 /** Also uses a separate stream. A provider reclaims several instances of one type together, so the notices are close in time. */
 function drawSpotNotices(seed: number, nodeCount: number, healMs: number): FaultSpec[] {
-  const chance = createChance(seed, PURPOSE.spotNotices);
-  const count = chance.yes(0.15) ? chance.whole(1, 2) : 0;
-  const firstMs = chance.between(200, healMs);
+  const random = createSimRandom(seed, RANDOM_STREAM.spotNotices);
+  const count = random.bernoulli(0.15) ? random.integer(1, 2) : 0;
+  const firstMs = random.between(200, healMs);
   return Array.from(
     { length: count },
     (): FaultSpec => ({
       kind: 'spot-notice',
-      atMs: Math.round(Math.min(healMs, firstMs + chance.between(0, 5_000))),
-      durationMs: chance.yes(0.5) ? 25_000 : 110_000,
-      target: chance.yes(0.3) ? 'coordinator' : chance.whole(0, nodeCount - 1),
-      amount: Math.round(chance.between(0, 8_000)),
+      atMs: Math.round(Math.min(healMs, firstMs + random.between(0, 5_000))),
+      durationMs: random.bernoulli(0.5) ? 25_000 : 110_000,
+      target: random.bernoulli(0.3) ? 'coordinator' : random.integer(0, nodeCount - 1),
+      amount: Math.round(random.between(0, 8_000)),
     }),
   );
 }
 
-export function drawFaults(seed: number, nodeCount: number, healMs: number, shapes: readonly FaultShape[]): FaultSpec[] {
-  const chance = createChance(seed, PURPOSE.faults);
-  const count = Math.round(chance.mostlyLow(1, 14));
+export function drawFaults(seed: number, nodeCount: number, healMs: number, profiles: readonly FaultProfile[]): FaultSpec[] {
+  const random = createSimRandom(seed, RANDOM_STREAM.faults);
+  const count = Math.round(random.skewedLow(1, 14));
   const faults = Array.from({ length: count }, (): FaultSpec => {
-    const shape = drawShape(chance, shapes);
+    const profile = drawProfile(random, profiles);
     return {
-      kind: shape.kind,
-      atMs: Math.round(chance.between(200, healMs)),
-      durationMs: Math.round(chance.mostlyLow(...shape.durationMs)),
-      target: chance.yes(0.35) ? 'coordinator' : chance.whole(0, nodeCount - 1),
-      amount: chance.between(...shape.amount),
+      kind: profile.kind,
+      atMs: Math.round(random.between(200, healMs)),
+      durationMs: Math.round(random.skewedLow(...profile.durationMs)),
+      target: random.bernoulli(0.35) ? 'coordinator' : random.integer(0, nodeCount - 1),
+      amount: random.between(...profile.amount),
     };
   });
-  if (shapes === ALL) faults.push(...drawWorkerCrashes(seed, nodeCount, healMs), ...drawSpotNotices(seed, nodeCount, healMs));
+  if (profiles === ALL_FAULTS) faults.push(...drawWorkerCrashes(seed, nodeCount, healMs), ...drawSpotNotices(seed, nodeCount, healMs));
   return faults.sort((a, b) => a.atMs - b.atMs);
 }

@@ -3,12 +3,12 @@
 
 import { hashInts } from '../../node/base/rng.ts';
 import type { Plan, Shard } from '../../node/plan/plan-types.ts';
-import { type Chance, createChance, PURPOSE } from './chance.ts';
+import { createSimRandom, RANDOM_STREAM, type SimRandom } from './chance.ts';
 
 const MEETINGS_PER_SHARD = 4;
 
-function drawMeetingShards(chance: Chance, durationMs: number): Shard[] {
-  const shardCount = chance.yes(0.5) ? chance.whole(1, 5) : 0;
+function drawMeetingShards(random: SimRandom, durationMs: number): Shard[] {
+  const shardCount = random.bernoulli(0.5) ? random.integer(1, 5) : 0;
   return Array.from(
     { length: shardCount },
     (_, index): Shard => ({
@@ -31,17 +31,17 @@ function drawMeetingShards(chance: Chance, durationMs: number): Shard[] {
   );
 }
 
-function drawEndpointShards(chance: Chance, firstId: number, durationMs: number): Shard[] {
-  const total = Math.round(chance.mostlyLow(5, 200));
+function drawEndpointShards(random: SimRandom, firstId: number, durationMs: number): Shard[] {
+  const total = Math.round(random.skewedLow(5, 200));
   const shards: Shard[] = [];
   for (let groupIndex = 0; shards.length < total; groupIndex++) {
-    const stripes = Math.min(total - shards.length, chance.whole(1, 40));
-    const type = chance.pick(['http', 'http', 'websocket', 'exec']);
-    const startMs = chance.yes(0.4) ? 0 : Math.round(chance.between(0, durationMs * 0.7));
-    const stopMs = chance.yes(0.5) ? durationMs : Math.round(chance.between(startMs + 1000, durationMs));
-    const count = chance.whole(1, 200);
-    const needsMeetings = firstId > 0 && chance.yes(0.5);
-    const constraints: Record<string, string> = chance.yes(0.1) ? { region: 'eu' } : {};
+    const stripes = Math.min(total - shards.length, random.integer(1, 40));
+    const type = random.pick(['http', 'http', 'websocket', 'exec']);
+    const startMs = random.bernoulli(0.4) ? 0 : Math.round(random.between(0, durationMs * 0.7));
+    const stopMs = random.bernoulli(0.5) ? durationMs : Math.round(random.between(startMs + 1000, durationMs));
+    const count = random.integer(1, 200);
+    const needsMeetings = firstId > 0 && random.bernoulli(0.5);
+    const constraints: Record<string, string> = random.bernoulli(0.1) ? { region: 'eu' } : {};
     for (let stripe = 0; stripe < stripes; stripe++) {
       shards.push({
         id: firstId + shards.length,
@@ -54,7 +54,7 @@ function drawEndpointShards(chance: Chance, firstId: number, durationMs: number)
         meetingCount: 0,
         count,
         activeMax: count,
-        costMillicores: chance.whole(1, 60),
+        costMillicores: random.integer(1, 60),
         startMs,
         stopMs: Math.max(startMs + 1000, stopMs),
         needsMeetings,
@@ -66,10 +66,10 @@ function drawEndpointShards(chance: Chance, firstId: number, durationMs: number)
 }
 
 export function drawPlan(seed: number): Plan {
-  const chance = createChance(seed, PURPOSE.plan);
-  const durationMs = Math.round(chance.mostlyLow(10_000, 60_000));
-  const meetings = drawMeetingShards(chance, durationMs);
-  const endpoints = drawEndpointShards(chance, meetings.length, durationMs);
+  const random = createSimRandom(seed, RANDOM_STREAM.plan);
+  const durationMs = Math.round(random.skewedLow(10_000, 60_000));
+  const meetings = drawMeetingShards(random, durationMs);
+  const endpoints = drawEndpointShards(random, meetings.length, durationMs);
   let endpointCount = 0;
   for (const shard of endpoints) endpointCount += shard.count;
   return {
@@ -79,7 +79,7 @@ export function drawPlan(seed: number): Plan {
     endpointCount,
     activeMax: endpointCount,
     durationMs: Math.max(...endpoints.map((shard) => shard.stopMs)),
-    gracefulStopMs: chance.whole(0, 2000),
-    restartRatePerS: chance.whole(1, 500),
+    gracefulStopMs: random.integer(0, 2000),
+    restartRatePerS: random.integer(1, 500),
   };
 }

@@ -3,29 +3,30 @@
 // crashed nodes that are meant to return restart.
 
 import { unreachable } from '../../node/base/assert.ts';
-import { signOrder } from './authority.ts';
-import { forgedOrderFor, intrude } from './intruder.ts';
+import { mockSignCommand } from './authority.ts';
+import { forgedCommandFor, intrude } from './intruder.ts';
 import { connect, disconnect, topologyChanged } from './network.ts';
 import { crashNode, pauseNode, resumeNode, startNode } from './node-runner.ts';
 import type { FaultSpec } from './spec.ts';
 import { crashWorkers } from './workers.ts';
-import { isUp, type SimNode, type World } from './world.ts';
+import { isUp, type SimNode, type SimWorld } from './world.ts';
 
 /** A broken connection is detected within this time (keep-alive). A paused process keeps its connections for any duration. */
 const NOTICE_MS = 9000;
 
-function targetOf(world: World, fault: FaultSpec): SimNode {
+function targetOf(world: SimWorld, fault: FaultSpec): SimNode {
   if (fault.target !== 'coordinator') return world.nodes[fault.target]!;
-  const { agenda } = world;
+  const { eventQueue } = world;
   const acting = world.nodes.find(
-    (node) => isUp(node) && node.state !== null && world.core.isActing(node.state, node.clock.offsetMs + agenda.nowMs * node.clock.rate),
+    (node) =>
+      isUp(node) && node.state !== null && world.core.isActing(node.state, node.clock.offsetMs + eventQueue.nowMs * node.clock.rate),
   );
   return acting ?? world.nodes[Math.floor(fault.atMs) % world.nodes.length]!;
 }
 
 /** Blocks every (from, to) pair that `isCut` selects, and closes their connections after a delay. Reverted after the fault's duration. */
-function cut(world: World, fault: FaultSpec, isCut: (from: SimNode, to: SimNode) => boolean): void {
-  const { network, nodes, agenda, chance } = world;
+function cut(world: SimWorld, fault: FaultSpec, isCut: (from: SimNode, to: SimNode) => boolean): void {
+  const { network, nodes, eventQueue, random } = world;
   const pairs: (readonly [SimNode, SimNode])[] = [];
   for (const from of nodes) for (const to of nodes) if (from !== to && isCut(from, to)) pairs.push([from, to]);
   const change = (by: number): void => {
@@ -35,7 +36,7 @@ function cut(world: World, fault: FaultSpec, isCut: (from: SimNode, to: SimNode)
   change(1);
   let isOver = false;
   for (const [from, to] of fault.kind === 'outage' ? [] : pairs) {
-    agenda.after(chance.network.between(300, NOTICE_MS), () => {
+    eventQueue.after(random.network.between(300, NOTICE_MS), () => {
       if (!isOver) disconnect(world, from, to, 50);
     });
   }
@@ -43,36 +44,36 @@ function cut(world: World, fault: FaultSpec, isCut: (from: SimNode, to: SimNode)
     if (isOver) return;
     isOver = true;
     change(-1);
-    world.trace.note(agenda.nowMs, `${fault.kind} ends`);
+    world.trace.note(eventQueue.nowMs, `${fault.kind} ends`);
   };
-  agenda.at(Math.min(agenda.nowMs + fault.durationMs, world.spec.healMs), end);
+  eventQueue.at(Math.min(eventQueue.nowMs + fault.durationMs, world.spec.healMs), end);
 }
 
-function partition(world: World, fault: FaultSpec): void {
+function partition(world: SimWorld, fault: FaultSpec): void {
   const side = new Set<SimNode>();
   const wanted = Math.max(1, Math.round(world.nodes.length * fault.amount));
   side.add(targetOf(world, fault));
-  while (side.size < wanted) side.add(world.chance.network.pick(world.nodes));
-  world.trace.note(world.agenda.nowMs, `${fault.kind}: ${[...side].map((node) => node.id).join(' ')} | the rest`);
+  while (side.size < wanted) side.add(world.random.network.pick(world.nodes));
+  world.trace.note(world.eventQueue.nowMs, `${fault.kind}: ${[...side].map((node) => node.id).join(' ')} | the rest`);
   const isOneWay = fault.kind === 'one-way';
   if (isOneWay) world.counts.oneWays += 1;
   else world.counts.partitions += 1;
   cut(world, fault, (from, to) => side.has(from) !== side.has(to) && (!isOneWay || side.has(from)));
 }
 
-function isolate(world: World, fault: FaultSpec, target: SimNode): void {
+function isolate(world: SimWorld, fault: FaultSpec, target: SimNode): void {
   world.counts.partitions += 1;
   cut(world, fault, (from, to) => from === target || to === target);
 }
 
-function crash(world: World, fault: FaultSpec, target: SimNode): void {
-  const isForGood = fault.kind === 'crash-for-good';
-  crashNode(world, target, isForGood && world.chance.nodes.yes(0.5));
-  if (isForGood) {
+function crash(world: SimWorld, fault: FaultSpec, target: SimNode): void {
+  const isPermanent = fault.kind === 'crash-for-good';
+  crashNode(world, target, isPermanent && world.random.nodes.bernoulli(0.5));
+  if (isPermanent) {
     target.isGone = true;
     return;
   }
-  world.agenda.at(Math.min(world.agenda.nowMs + fault.durationMs, world.spec.healMs), () => {
+  world.eventQueue.at(Math.min(world.eventQueue.nowMs + fault.durationMs, world.spec.healMs), () => {
     if (target.status === 'crashed' && !target.isGone) startNode(world, target);
   });
 }
@@ -81,7 +82,7 @@ function crash(world: World, fault: FaultSpec, target: SimNode): void {
  * The instance is terminated when the notice expires, or at the heal at the latest (no fault occurs later), whether or
  * not its node has left.
  */
-function spotNotice(world: World, fault: FaultSpec, target: SimNode): void {
+function spotNotice(world: SimWorld, fault: FaultSpec, target: SimNode): void {
   world.counts.spotNotices += 1;
   world.deliver(target, {
     type: 'signal',
@@ -89,44 +90,44 @@ function spotNotice(world: World, fault: FaultSpec, target: SimNode): void {
     mode: 'leave',
     why: { reason: 'its instance is being reclaimed', graceMsMax: fault.amount },
   });
-  world.agenda.at(Math.min(world.agenda.nowMs + fault.durationMs, world.spec.healMs), () => {
+  world.eventQueue.at(Math.min(world.eventQueue.nowMs + fault.durationMs, world.spec.healMs), () => {
     if (isUp(target)) crashNode(world, target, false);
     target.isGone = true;
   });
 }
 
-function operatorOrders(world: World, fault: FaultSpec, target: SimNode): void {
+function sendOperatorCommand(world: SimWorld, fault: FaultSpec, target: SimNode): void {
   const { runId } = world.spec.manifest;
   if (fault.kind === 'forged-order') {
     world.counts.forgedOrders += 1;
-    world.deliver(target, { type: 'order', nowMs: 0, order: forgedOrderFor(world, fault.amount) });
+    world.deliver(target, { type: 'order', nowMs: 0, order: forgedCommandFor(world, fault.amount) });
     return;
   }
   if (!isUp(target)) return;
   if (fault.kind === 'stop-order') {
-    world.orders.stops += 1;
+    world.commands.stops += 1;
     world.counts.stops += 1;
     world.deliver(target, {
       type: 'order',
       nowMs: 0,
-      order: signOrder({ order: 'stop', runId, mode: fault.amount < 0.5 ? 'drain' : 'now', reason: 'operator' }),
+      order: mockSignCommand({ order: 'stop', runId, mode: fault.amount < 0.5 ? 'drain' : 'now', reason: 'operator' }),
     });
     return;
   }
-  world.orders.scales += 1;
+  world.commands.scales += 1;
   world.counts.scales += 1;
   world.deliver(target, {
     type: 'order',
     nowMs: 0,
-    order: signOrder({ order: 'scale', runId, scale: { group: '*', factor: fault.amount, atMs: 0 } }),
+    order: mockSignCommand({ order: 'scale', runId, scale: { group: '*', factor: fault.amount, atMs: 0 } }),
   });
 }
 
-export function strike(world: World, fault: FaultSpec): void {
+export function injectFault(world: SimWorld, fault: FaultSpec): void {
   const target = targetOf(world, fault);
-  const { agenda } = world;
-  const endMs = Math.min(agenda.nowMs + fault.durationMs, world.spec.healMs);
-  world.trace.note(agenda.nowMs, `fault ${fault.kind} at ${target.id} for ${fault.durationMs} ms`);
+  const { eventQueue } = world;
+  const endMs = Math.min(eventQueue.nowMs + fault.durationMs, world.spec.healMs);
+  world.trace.note(eventQueue.nowMs, `fault ${fault.kind} at ${target.id} for ${fault.durationMs} ms`);
   switch (fault.kind) {
     case 'partition':
     case 'one-way':
@@ -137,7 +138,7 @@ export function strike(world: World, fault: FaultSpec): void {
     case 'collect-garbage':
     case 'sigstop':
       pauseNode(world, target);
-      return agenda.at(endMs, () => resumeNode(world, target));
+      return eventQueue.at(endMs, () => resumeNode(world, target));
     case 'crash-restart':
     case 'crash-for-good':
       return crash(world, fault, target);
@@ -151,17 +152,17 @@ export function strike(world: World, fault: FaultSpec): void {
       return;
     case 'lossy':
       world.extraLoss += fault.amount;
-      return agenda.at(endMs, () => {
+      return eventQueue.at(endMs, () => {
         world.extraLoss -= fault.amount;
       });
     case 'stop-order':
     case 'scale-order':
     case 'forged-order':
-      return operatorOrders(world, fault, target);
+      return sendOperatorCommand(world, fault, target);
     case 'intruder':
       return intrude(world, fault.amount);
     case 'abort-wanted':
-      world.orders.aborts += 1;
+      world.commands.aborts += 1;
       return world.deliver(target, { type: 'abort-wanted', nowMs: 0, reason: 'aborted-by-threshold', message: 'p95 above 500 ms' });
     case 'signal-leave':
       return world.deliver(target, { type: 'signal', nowMs: 0, mode: fault.amount < 0.7 ? 'leave' : 'now' });
@@ -177,22 +178,22 @@ export function strike(world: World, fault: FaultSpec): void {
 }
 
 /** Faults end automatically at healMs. This reconnects the mesh and lets the operator retry. */
-export function heal(world: World): void {
+export function heal(world: SimWorld): void {
   world.isHealed = true;
-  world.trace.note(world.agenda.nowMs, 'HEAL');
+  world.trace.note(world.eventQueue.nowMs, 'HEAL');
   for (const node of world.nodes) if (node.status === 'paused') resumeNode(world, node);
   for (const node of world.nodes) if (node.status === 'crashed' && !node.isGone) startNode(world, node);
   const live = world.nodes.filter((node) => node.status === 'live');
   const [first] = live;
   if (first === undefined) return;
-  for (const node of live) if (node !== first && world.chance.nodes.yes(0.3)) connect(world, node, first);
+  for (const node of live) if (node !== first && world.random.nodes.bernoulli(0.3)) connect(world, node, first);
   // The operator does not know whether the first submission arrived, and submits the same manifest again.
-  submit(world, world.chance.nodes.pick(live));
+  submit(world, world.random.nodes.pick(live));
 }
 
 /** Submits the manifest. If the node is down, retries shortly afterward at another node. */
-export function submit(world: World, node: SimNode): void {
-  if (!isUp(node)) return world.agenda.after(500, () => submit(world, world.chance.nodes.pick(world.nodes)));
+export function submit(world: SimWorld, node: SimNode): void {
+  if (!isUp(node)) return world.eventQueue.after(500, () => submit(world, world.random.nodes.pick(world.nodes)));
   node.hasBundle = true;
-  world.deliver(node, { type: 'order', nowMs: 0, order: signOrder({ order: 'manifest', manifest: world.spec.manifest }) });
+  world.deliver(node, { type: 'order', nowMs: 0, order: mockSignCommand({ order: 'manifest', manifest: world.spec.manifest }) });
 }

@@ -3,16 +3,16 @@
 
 import type { Plan } from '../../node/plan/plan-types.ts';
 import type { ValidGroup, ValidScenario } from '../../node/plan/scenario-types.ts';
-import { type Aggregate, absorb, createAggregate } from '../../node/report/aggregate.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
 import { summarize } from '../../node/report/summary.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { isClaimWinner } from '../../node/runtime/claim-winner.ts';
 import type { LoadedRun } from '../../node/runtime/load-run.ts';
 import { summaryFacts } from '../../node/runtime/run-facts.ts';
-import type { JudgeStart } from './checkers/checker.ts';
+import type { EvaluateEffect } from './checkers/checker.ts';
 import { addRange } from './disk.ts';
 import { groupName, loadWindows, skipHistory } from './load-windows.ts';
-import type { SimNode, World } from './world.ts';
+import type { SimNode, SimWorld } from './world.ts';
 
 /** Builds a minimal scenario with only what a report needs: each group's endpoint count and time range. */
 export function scenarioOf(plan: Plan): ValidScenario {
@@ -35,15 +35,15 @@ export function scenarioOf(plan: Plan): ValidScenario {
   return { name: 'simulated', seed: 1, tags: {}, groups: [...groups.values()], thresholds: [] } as unknown as ValidScenario;
 }
 
-function aggregateAt(world: World, judge: SimNode): Aggregate {
-  const aggregate = createAggregate({ isWinner: (claimId, node) => isClaimWinner(judge.state!, claimId, node) });
-  for (const [id, { intervals }] of judge.disk.counted) {
+function aggregateAt(world: SimWorld, evaluator: SimNode): Aggregate {
+  const aggregate = createAggregate({ isWinner: (claimId, node) => isClaimWinner(evaluator.state!, claimId, node) });
+  for (const [id, { intervals }] of evaluator.disk.counted) {
     const node = world.nodeById.get(id);
     if (node === undefined || intervals.length === 0) continue;
     const windowOf = loadWindows(world, node);
     for (const { first, last } of intervals) {
       for (let number = skipHistory(world, node, first); number <= last; number = skipHistory(world, node, number + 1))
-        absorb(aggregate, id, windowOf(number));
+        addWindowToAggregate(aggregate, id, windowOf(number));
     }
     // Of the synthetic windows, only the numbers that the evaluator has counted enter the report.
     const numbers = aggregate.nodes.get(id)?.numbers;
@@ -53,13 +53,13 @@ function aggregateAt(world: World, judge: SimNode): Aggregate {
 }
 
 /** Returns the summary that the coordinator would write now. */
-export function finalReport(world: World, judge: SimNode, { reason, message, missing }: JudgeStart): Summary {
+export function finalReport(world: SimWorld, evaluator: SimNode, { reason, message, missing }: EvaluateEffect): Summary {
   const { plan, manifest } = world.spec;
   const run = { manifest, plan, scenario: scenarioOf(plan), bundle: { tags: {}, variables: {} }, types: [] } as unknown as LoadedRun;
-  const aggregate = aggregateAt(world, judge);
+  const aggregate = aggregateAt(world, evaluator);
   const ended = { version: 'sim', wallMs: 0, end: reason, endMessage: message };
-  const { lostAtMs } = judge.ghost;
-  const facts = summaryFacts({ state: judge.state!, run, aggregate, ...ended, missing, notes: [], lostAtMs, files: [] });
+  const { lostAtMs } = evaluator.ghost;
+  const facts = summaryFacts({ state: evaluator.state!, run, aggregate, ...ended, missing, notes: [], lostAtMs, files: [] });
   const summary = summarize(aggregate, facts);
   return world.sabotage.summary?.(summary) ?? summary;
 }

@@ -7,7 +7,7 @@ import type { Gossip } from '../../node/core/messages.ts';
 import { COST_MS, type CostSpec, oneWayMs } from './costs.ts';
 import { messageBytes } from './message-size.ts';
 import { receiveCostMs, transitMs } from './wan.ts';
-import { isUp, type SimNode, type World } from './world.ts';
+import { isUp, type SimNode, type SimWorld } from './world.ts';
 
 const D = 4;
 const D_LOW = 3;
@@ -19,12 +19,12 @@ const ANNOUNCED_HEARTBEATS = 3;
 const SIGNED_BYTES = 150;
 
 /** The connections that a node believes it has, and those among them that carry gossip. */
-export interface Peers {
+export interface GossipPeers {
   readonly connected: SimNode[];
   readonly mesh: SimNode[];
 }
 
-export const createPeers = (): Peers => ({ connected: [], mesh: [] });
+export const createGossipPeers = (): GossipPeers => ({ connected: [], mesh: [] });
 
 function remove(nodes: SimNode[], node: SimNode): void {
   const index = nodes.indexOf(node);
@@ -41,11 +41,11 @@ export function removePeer(node: SimNode, peer: SimNode): void {
 }
 
 /** Picks up to `count` connected peers outside the mesh, starting at a random position. */
-function pickOutside(world: World, node: SimNode, count: number, isWanted: (peer: SimNode) => boolean): SimNode[] {
+function pickOutside(world: SimWorld, node: SimNode, count: number, isWanted: (peer: SimNode) => boolean): SimNode[] {
   const { connected, mesh } = node.peers;
   const picked: SimNode[] = [];
   if (count <= 0 || connected.length === mesh.length) return picked;
-  const first = world.chance.network.whole(0, connected.length - 1);
+  const first = world.random.network.integer(0, connected.length - 1);
   for (let step = 0; step < connected.length && picked.length < count; step++) {
     const peer = connected[(first + step) % connected.length]!;
     if (!mesh.includes(peer) && isWanted(peer)) picked.push(peer);
@@ -54,8 +54,8 @@ function pickOutside(world: World, node: SimNode, count: number, isWanted: (peer
 }
 
 /** The gossipsub heartbeat of all nodes: a node with too few mesh peers grafts peers that have room. */
-export function maintainMeshes(world: World): void {
-  world.agenda.after(HEARTBEAT_MS, () => maintainMeshes(world));
+export function maintainMeshes(world: SimWorld): void {
+  world.eventQueue.after(HEARTBEAT_MS, () => maintainMeshes(world));
   for (const node of world.nodes) {
     const { mesh } = node.peers;
     if (node.status !== 'live' || mesh.length >= D_LOW) continue;
@@ -80,14 +80,14 @@ interface Flood {
   readonly isLost: (from: SimNode, to: SimNode) => boolean;
 }
 
-function sendCopy(world: World, flood: Flood, from: SimNode, to: SimNode, waitMs: number): void {
-  const { agenda } = world;
-  const arrivalMs = agenda.nowMs + waitMs + transitMs(world, flood.costs, from, to, flood.bytes);
+function sendCopy(world: SimWorld, flood: Flood, from: SimNode, to: SimNode, waitMs: number): void {
+  const { eventQueue } = world;
+  const arrivalMs = eventQueue.nowMs + waitMs + transitMs(world, flood.costs, from, to, flood.bytes);
   if (arrivalMs >= flood.arrivalMs[to.index]! || !isUp(to) || flood.isLost(from, to)) return;
   flood.arrivalMs[to.index] = arrivalMs;
-  const { life } = to;
-  agenda.at(arrivalMs, () => {
-    if (to.life !== life || flood.arrivalMs[to.index] !== arrivalMs) return;
+  const { incarnation } = to;
+  eventQueue.at(arrivalMs, () => {
+    if (to.incarnation !== incarnation || flood.arrivalMs[to.index] !== arrivalMs) return;
     const run = (): void => {
       flood.announcementsLeft[to.index] = ANNOUNCED_HEARTBEATS;
       for (const peer of to.peers.mesh) if (peer !== from && peer !== flood.author) sendCopy(world, flood, to, peer, 0);
@@ -98,30 +98,30 @@ function sendCopy(world: World, flood: Flood, from: SimNode, to: SimNode, waitMs
 }
 
 /** Each node that lacks the message requests it from the first peer that announces it, which takes an extra round trip. */
-function announce(world: World, flood: Flood): void {
+function announce(world: SimWorld, flood: Flood): void {
   const { announcementsLeft, arrivalMs } = flood;
   for (const node of world.nodes) {
     if (node.status !== 'live' || arrivalMs[node.index] !== Number.POSITIVE_INFINITY) continue;
     const announcer = node.peers.connected.find(({ index, status, peers }) => {
       if (status !== 'live' || announcementsLeft[index] === 0 || peers.mesh.includes(node)) return false;
-      return world.chance.network.yes(D_LAZY / Math.max(1, peers.connected.length - peers.mesh.length));
+      return world.random.network.bernoulli(D_LAZY / Math.max(1, peers.connected.length - peers.mesh.length));
     });
     if (announcer === undefined || flood.isLost(node, announcer)) continue;
     sendCopy(world, flood, announcer, node, 2 * oneWayMs(flood.costs, announcer.index, node.index));
   }
   if (!announcementsLeft.some((left) => left > 0)) return;
   for (const { index } of world.nodes) if (announcementsLeft[index]! > 0) announcementsLeft[index]! -= 1;
-  world.agenda.after(HEARTBEAT_MS, () => announce(world, flood));
+  world.eventQueue.after(HEARTBEAT_MS, () => announce(world, flood));
 }
 
-export function floodMesh(world: World, costs: CostSpec, author: SimNode, gossip: Gossip, isLost: Flood['isLost']): void {
+export function floodMesh(world: SimWorld, costs: CostSpec, author: SimNode, gossip: Gossip, isLost: Flood['isLost']): void {
   const { size } = world.network;
   const arrivalMs = new Float64Array(size).fill(Number.POSITIVE_INFINITY);
   const announcementsLeft = new Uint8Array(size);
   const flood: Flood = { costs, author, gossip, bytes: SIGNED_BYTES + messageBytes(gossip), arrivalMs, announcementsLeft, isLost };
-  arrivalMs[author.index] = world.agenda.nowMs;
+  arrivalMs[author.index] = world.eventQueue.nowMs;
   announcementsLeft[author.index] = ANNOUNCED_HEARTBEATS;
   const { mesh } = author.peers;
   for (const peer of [...mesh, ...pickOutside(world, author, D - mesh.length, () => true)]) sendCopy(world, flood, author, peer, 0);
-  world.agenda.after(world.chance.network.between(0, HEARTBEAT_MS), () => announce(world, flood));
+  world.eventQueue.after(world.random.network.between(0, HEARTBEAT_MS), () => announce(world, flood));
 }

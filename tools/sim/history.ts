@@ -3,17 +3,17 @@
 // get one realistically sized batch per second, so a new voter takes a realistic time to copy them.
 
 import type { NodeId } from '../../node/core/messages.ts';
-import type { Batch } from '../../node/delivery/messages.ts';
+import type { WindowBatch } from '../../node/delivery/messages.ts';
 import { applyBatch } from '../../node/delivery/replica.ts';
 import { CARRIER_BYTES, REGIONS, REMAINDER_BYTES, WINDOW_BYTES } from './costs.ts';
 import { countGroups, HISTORY_AUTHOR, isMerging, runSender, SIGNED } from './delivery.ts';
 import { storeBatch } from './disk.ts';
-import type { World } from './world.ts';
+import type { SimWorld } from './world.ts';
 
 /** Each aggregator produces a carrier window for some of the regions. */
 const CARRIERS_PER_SECOND = 2 * REGIONS.length;
 
-export function addHistory(world: World, windows: number): void {
+export function addHistory(world: SimWorld, windows: number): void {
   const ranges = new Map<NodeId, { first: number; last: number }>();
   for (const node of world.nodes) {
     const last = node.ghost.windows.at(-1);
@@ -29,7 +29,7 @@ export function addHistory(world: World, windows: number): void {
   world.history = { seconds: windows, ranges };
   const bytes = isMerging(world.spec) ? ranges.size * REMAINDER_BYTES + CARRIERS_PER_SECOND * CARRIER_BYTES : ranges.size * WINDOW_BYTES;
   const payload = new Uint8Array(bytes);
-  const batches = Array.from({ length: windows }, (_, index): Batch => {
+  const batches = Array.from({ length: windows }, (_, index): WindowBatch => {
     const frame = { number: index + 1, payload, proof: SIGNED };
     return { origin: HISTORY_AUTHOR, seq: index + 1, groups: [[{ node: HISTORY_AUTHOR, frame }]], signature: SIGNED };
   });

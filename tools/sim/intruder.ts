@@ -2,12 +2,12 @@
 // identity that claim all shards, lead far-future terms, declare members down, seal the run, and issue commands without
 // the operator's key. Nodes must ignore all of them (P7) and keep running.
 
-import type { Entry, EntryBodies, EntryDraft, EntryKind, Gossip, Order } from '../../node/core/messages.ts';
-import { forgeOrder, seal } from './authority.ts';
-import { isUp, type World } from './world.ts';
+import type { Entry, EntryBodies, EntryDraft, EntryKind, Gossip, OperatorCommand } from '../../node/core/messages.ts';
+import { forgeCommand, seal } from './authority.ts';
+import { isUp, type SimWorld } from './world.ts';
 
 /** Each intrusion uses a new identity, because an author that forks its own log is a faulty node, which P2 excludes. */
-const nameOf = (world: World): string => `zz-intruder${world.counts.intruders}`;
+const nameOf = (world: SimWorld): string => `zz-intruder${world.counts.intruders}`;
 /**
  * Far above any term or Lamport time that a run reaches. The highest Lamport time that the log accepts would exhaust
  * the swarm's own clocks.
@@ -17,7 +17,7 @@ const FAR_LAMPORT = Math.floor(Number.MAX_SAFE_INTEGER / 2);
 
 type Draft = { [K in EntryKind]: { readonly kind: K; readonly body: EntryBodies[K] } }[EntryKind];
 
-function drafts(world: World, name: string, saysHello: boolean): Draft[] {
+function drafts(world: SimWorld, name: string, writesHello: boolean): Draft[] {
   const victim = world.nodes[0]!.id;
   const capabilities = world.nodes[0]!.spec.capabilities;
   const self = { node: name, voter: true, role: 'load' as const, capabilities };
@@ -26,7 +26,7 @@ function drafts(world: World, name: string, saysHello: boolean): Draft[] {
     kind: 'hello',
     body: { incarnation: 1, voter: false, role: 'witness', capabilities, addresses: [], version: 'sim' },
   };
-  const first: Draft[] = saysHello ? [hello] : [];
+  const first: Draft[] = writesHello ? [hello] : [];
   const { runId } = world.spec.manifest;
   return [
     ...first,
@@ -48,7 +48,7 @@ function drafts(world: World, name: string, saysHello: boolean): Draft[] {
     { kind: 'vote', body: { term: FAR_TERM + 1, candidate: name } },
     { kind: 'lead', body: { term: FAR_TERM + 1, base: { author: name, seq: first.length + 5 } } },
     { kind: 'claim', body: { decision: { author: name, seq: 4 }, claims } },
-    { kind: 'stop', body: forgeOrder({ order: 'stop', runId, mode: 'now', reason: 'intruder' }) },
+    { kind: 'stop', body: forgeCommand({ order: 'stop', runId, mode: 'now', reason: 'intruder' }) },
     {
       kind: 'phase',
       body: {
@@ -64,7 +64,7 @@ function drafts(world: World, name: string, saysHello: boolean): Draft[] {
   ];
 }
 
-function sealAll(world: World, name: string, all: readonly Draft[], lamport: number): Entry[] {
+function sealAll(world: SimWorld, name: string, all: readonly Draft[], lamport: number): Entry[] {
   const entries: Entry[] = [];
   for (const draft of all) {
     const seq = entries.length + 1;
@@ -82,7 +82,7 @@ function sealAll(world: World, name: string, all: readonly Draft[], lamport: num
 }
 
 /** `strength` (0..1) selects whether the intruder writes a `hello` entry, and whether it uses a near or a far Lamport time. */
-export function intrude(world: World, strength: number): void {
+export function intrude(world: SimWorld, strength: number): void {
   const name = nameOf(world);
   const entries = sealAll(world, name, drafts(world, name, strength > 0.5), strength % 0.5 > 0.25 ? FAR_LAMPORT : 1_000_000);
   const gossips: Gossip[] = [
@@ -111,12 +111,12 @@ export function intrude(world: World, strength: number): void {
 }
 
 /** Returns a command with an invalid signature, to be sent to a node's control socket. */
-export function forgedOrderFor(world: World, amount: number): ReturnType<typeof forgeOrder> {
+export function forgedCommandFor(world: SimWorld, amount: number): ReturnType<typeof forgeCommand> {
   const { manifest } = world.spec;
-  const orders: Order[] = [
+  const commands: OperatorCommand[] = [
     { order: 'stop', runId: manifest.runId, mode: 'now', reason: 'forged' },
     { order: 'scale', runId: manifest.runId, scale: { group: '*', factor: 100, atMs: 0 } },
     { order: 'manifest', manifest: { ...manifest, runId: 'forged', targets: ['*:*'] } },
   ];
-  return forgeOrder(orders[Math.min(2, Math.floor(amount * 3))]!);
+  return forgeCommand(commands[Math.min(2, Math.floor(amount * 3))]!);
 }

@@ -3,7 +3,7 @@
 // starts, ends and endpoints lost with a worker are counted in the window in which they occur.
 
 import type { ErrorCount, GeneratorHealth, GroupLoad, Window } from '../../node/report/stats-types.ts';
-import type { ShardRun, SimNode, SimWindow, World } from './world.ts';
+import type { ShardRun, SimNode, SimWindow, SimWorld } from './world.ts';
 
 const HEALTHY: GeneratorHealth = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
 
@@ -34,13 +34,13 @@ export function windowAt(windows: readonly (SimWindow | undefined)[], atMs: numb
 }
 
 /** Returns the first simulated window at or after `number`. Synthetic windows (history.ts) have no duration or content. */
-export function skipHistory({ history }: World, { id }: SimNode, number: number): number {
+export function skipHistory({ history }: SimWorld, { id }: SimNode, number: number): number {
   const range = history?.ranges.get(id);
   return range !== undefined && number >= range.first && number <= range.last ? range.last + 1 : number;
 }
 
 /** Adds one load interval to every window that it overlaps. */
-function addRun(world: World, contents: Map<number, Content>, windows: readonly SimWindow[], run: ShardRun): void {
+function addRun(world: SimWorld, contents: Map<number, Content>, windows: readonly SimWindow[], run: ShardRun): void {
   const { groupIndex, count } = world.spec.plan.shards[run.claim.shard]!;
   const group = groupName(groupIndex);
   const first = windowAt(windows, run.beginMs);
@@ -59,14 +59,14 @@ function addRun(world: World, contents: Map<number, Content>, windows: readonly 
       load.active += count;
       continue;
     }
-    if (!run.isTornOff) load.finished += count;
+    if (!run.isLostWithWorker) load.finished += count;
     else content.errors.push({ side: 'generator', group, cause: 'worker-died', count, example: 'killed' });
     break;
   }
 }
 
 /** Returns a lookup function for a node's windows, numbered from 1. */
-export function loadWindows(world: World, node: SimNode): (number: number) => Window {
+export function loadWindows(world: SimWorld, node: SimNode): (number: number) => Window {
   const { windows } = node.ghost;
   const contents = new Map<number, Content>();
   for (const runs of world.runs) for (const run of runs) if (run.nodeIndex === node.index) addRun(world, contents, windows, run);

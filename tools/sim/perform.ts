@@ -3,14 +3,14 @@
 // and fail at the rates in the spec.
 
 import type { ExitName } from '../../node/base/errors.ts';
-import type { Effects, NodeEvent, Start } from '../../node/core/events.ts';
+import type { Effects, NodeEvent, StartEffect } from '../../node/core/events.ts';
 import { EXIT_OF_REASON } from '../../node/core/lifecycle.ts';
 import type { MeetingFacts } from '../../node/plan/plan-types.ts';
 import { countName } from './counts.ts';
 import { updateDeliveryView } from './delivery.ts';
 import { connect, dropLinks, isBlocked, publishGossip, sendMessage, topologyChanged } from './network.ts';
 import { grantLoad, killWorkers, startLoad, stopLoad } from './workers.ts';
-import { isUp, type SimNode, type World } from './world.ts';
+import { isUp, type SimNode, type SimWorld } from './world.ts';
 
 /** Number of times that the runtime requests the bundle before it gives up. */
 const BUNDLE_TRIES = 16;
@@ -32,12 +32,12 @@ function freezeDeep(value: unknown): void {
 }
 
 /** Performs the effects that follow the disk sync. */
-export function performEffects(world: World, node: SimNode, effects: Effects): void {
+export function performEffects(world: SimWorld, node: SimNode, effects: Effects): void {
   if (world.spec.seed % FREEZE_EVERY === 0) {
     for (const gossip of effects.publish) freezeDeep(gossip);
     for (const sent of effects.send) freezeDeep(sent.message);
   }
-  for (const entry of effects.keep) node.disk.kept.push({ entry, atMs: world.agenda.nowMs });
+  for (const entry of effects.keep) node.disk.kept.push({ entry, atMs: world.eventQueue.nowMs });
   for (const gossip of effects.publish) publishGossip(world, node, gossip);
   for (const dial of effects.dial) {
     const peer = world.nodeById.get(dial.peer);
@@ -50,10 +50,10 @@ export function performEffects(world: World, node: SimNode, effects: Effects): v
   if (effects.exit !== null) exitNode(world, node, effects.exit.exit);
 }
 
-function exitNode(world: World, node: SimNode, exit: ExitName): void {
+function exitNode(world: SimWorld, node: SimNode, exit: ExitName): void {
   node.status = 'exited';
   node.exit = exit;
-  node.exitMs = world.agenda.nowMs;
+  node.exitMs = world.eventQueue.nowMs;
   node.inbox = [];
   countName(world.counts.exits, exit);
   killWorkers(world, node.workers);
@@ -62,23 +62,23 @@ function exitNode(world: World, node: SimNode, exit: ExitName): void {
 }
 
 /** Delivers a response to the current incarnation of the node only. */
-function answer(world: World, node: SimNode, delayMs: number, event: NodeEvent): void {
-  const life = node.life;
-  world.agenda.after(delayMs, () => {
-    if (node.life === life) world.deliver(node, event);
+function respond(world: SimWorld, node: SimNode, delayMs: number, event: NodeEvent): void {
+  const incarnation = node.incarnation;
+  world.eventQueue.after(delayMs, () => {
+    if (node.incarnation === incarnation) world.deliver(node, event);
   });
 }
 
-function performStart(world: World, node: SimNode, start: Start): void {
-  const { workers: chance } = world.chance;
-  const { misfortune } = world.spec;
+function performStart(world: SimWorld, node: SimNode, start: StartEffect): void {
+  const { workers: chance } = world.random;
+  const { failureRates } = world.spec;
   switch (start.what) {
     case 'load-plan':
-      loadPlan(world, node, start, node.life, BUNDLE_TRIES);
+      loadPlan(world, node, start, node.incarnation, BUNDLE_TRIES);
       return;
     case 'prepare': {
-      const problem = chance.yes(misfortune.prepareFails) ? 'no such program' : null;
-      answer(world, node, chance.between(5, 800), { type: 'prepared', nowMs: 0, claims: start.claims, problem });
+      const problem = chance.bernoulli(failureRates.prepareFails) ? 'no such program' : null;
+      respond(world, node, chance.between(5, 800), { type: 'prepared', nowMs: 0, claims: start.claims, problem });
       return;
     }
     case 'provision':
@@ -91,8 +91,8 @@ function performStart(world: World, node: SimNode, start: Start): void {
       grantLoad(world, node.workers, start.untilMs);
       return;
     case 'teardown': {
-      const failures = chance.yes(misfortune.teardownFails) ? 1 : 0;
-      answer(world, node, chance.between(20, 1000), {
+      const failures = chance.bernoulli(failureRates.teardownFails) ? 1 : 0;
+      respond(world, node, chance.between(20, 1000), {
         type: 'torn-down',
         nowMs: 0,
         claim: start.claim,
@@ -102,13 +102,13 @@ function performStart(world: World, node: SimNode, start: Start): void {
       return;
     }
     case 'close-window':
-      world.agenda.after(chance.between(2, 200), node.closeWindow);
+      world.eventQueue.after(chance.between(2, 200), node.closeWindow);
       return;
     case 'judge':
       world.counts.judged += 1;
       countName(world.counts.endings, start.reason);
       world.checkers.judges(node, start);
-      answer(world, node, chance.between(20, 800), {
+      respond(world, node, chance.between(20, 800), {
         type: 'judged',
         nowMs: 0,
         exit: EXIT_OF_REASON[start.reason],
@@ -120,10 +120,16 @@ function performStart(world: World, node: SimNode, start: Start): void {
   }
 }
 
-function loadPlan(world: World, node: SimNode, start: Extract<Start, { what: 'load-plan' }>, life: number, triesLeft: number): void {
-  if (node.life !== life || !isUp(node)) return;
-  const { workers: chance } = world.chance;
-  const hasIt = (id: string): boolean => {
+function loadPlan(
+  world: SimWorld,
+  node: SimNode,
+  start: Extract<StartEffect, { what: 'load-plan' }>,
+  incarnation: number,
+  triesLeft: number,
+): void {
+  if (node.incarnation !== incarnation || !isUp(node)) return;
+  const { workers: chance } = world.random;
+  const canServeBundle = (id: string): boolean => {
     const peer = world.nodeById.get(id);
     return (
       peer?.hasBundle === true &&
@@ -132,30 +138,30 @@ function loadPlan(world: World, node: SimNode, start: Extract<Start, { what: 'lo
       !isBlocked(world.network, peer.index, node.index)
     );
   };
-  if (node.hasBundle || start.from.some(hasIt)) {
+  if (node.hasBundle || start.from.some(canServeBundle)) {
     node.hasBundle = true;
-    const failed = chance.yes(world.spec.misfortune.loadPlanFails);
+    const failed = chance.bernoulli(world.spec.failureRates.loadPlanFails);
     const event: NodeEvent = failed
       ? { type: 'plan-failed', nowMs: 0, message: 'hashes differ' }
       : { type: 'plan-loaded', nowMs: 0, plan: world.spec.plan };
-    answer(world, node, chance.between(5, 300), event);
+    respond(world, node, chance.between(5, 300), event);
     return;
   }
-  if (triesLeft === 0) return answer(world, node, 0, { type: 'plan-failed', nowMs: 0, message: 'no peer has the bundle' });
-  world.agenda.after(500, () => loadPlan(world, node, start, life, triesLeft - 1));
+  if (triesLeft === 0) return respond(world, node, 0, { type: 'plan-failed', nowMs: 0, message: 'no peer has the bundle' });
+  world.eventQueue.after(500, () => loadPlan(world, node, start, incarnation, triesLeft - 1));
 }
 
 /** Returns the meetings in one or two batches, as a slow target would. */
-function provision(world: World, node: SimNode, start: Extract<Start, { what: 'provision' }>): void {
-  const { workers: chance } = world.chance;
+function provision(world: SimWorld, node: SimNode, start: Extract<StartEffect, { what: 'provision' }>): void {
+  const { workers: chance } = world.random;
   const { claim, meetings } = start;
-  if (chance.yes(world.spec.misfortune.provisionFails)) {
-    return answer(world, node, chance.between(50, 2000), { type: 'provision-failed', nowMs: 0, claim, message: 'target returned 503' });
+  if (chance.bernoulli(world.spec.failureRates.provisionFails)) {
+    return respond(world, node, chance.between(50, 2000), { type: 'provision-failed', nowMs: 0, claim, message: 'target returned 503' });
   }
   const facts = meetings.map((meeting): MeetingFacts => ({ meeting, values: { pin: `${meeting}-${node.id}` } }));
-  const cut = chance.whole(0, facts.length);
+  const cut = chance.integer(0, facts.length);
   const firstMs = chance.between(50, 1500);
-  if (cut > 0) answer(world, node, firstMs, { type: 'meetings-provisioned', nowMs: 0, claim, facts: facts.slice(0, cut) });
+  if (cut > 0) respond(world, node, firstMs, { type: 'meetings-provisioned', nowMs: 0, claim, facts: facts.slice(0, cut) });
   if (cut < facts.length)
-    answer(world, node, firstMs + chance.between(0, 1000), { type: 'meetings-provisioned', nowMs: 0, claim, facts: facts.slice(cut) });
+    respond(world, node, firstMs + chance.between(0, 1000), { type: 'meetings-provisioned', nowMs: 0, claim, facts: facts.slice(cut) });
 }

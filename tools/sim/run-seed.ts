@@ -2,10 +2,10 @@
 // the final state. Returns the coverage counts and any failure. A failing seed is run again with the transcript
 // enabled.
 
-import { createAgenda } from './agenda.ts';
-import { createChance, PURPOSE } from './chance.ts';
+import { createEventQueue } from './agenda.ts';
+import { createSimRandom, RANDOM_STREAM } from './chance.ts';
 import { checkAvailability } from './checkers/availability.ts';
-import { type Checker, combine, type PromiseName, SimAlarm } from './checkers/checker.ts';
+import { type Checker, combineCheckers, type GuaranteeName, SimAlarm } from './checkers/checker.ts';
 import { createGhost, watchGhosts } from './checkers/ghost.ts';
 import { checkOneCoordinator } from './checkers/promise-1.ts';
 import { checkConvergence } from './checkers/promise-2.ts';
@@ -20,19 +20,19 @@ import { type Counts, createCounts } from './counts.ts';
 import { createDisk } from './disk.ts';
 import { drawSpec } from './draw.ts';
 import { createBacklog, createUsage } from './event-loop.ts';
-import { heal, strike, submit } from './faults.ts';
-import { createPeers, maintainMeshes } from './gossip-mesh.ts';
+import { heal, injectFault, submit } from './faults.ts';
+import { createGossipPeers, maintainMeshes } from './gossip-mesh.ts';
 import { createNetwork } from './network.ts';
 import { deliver, startNode, stepNode } from './node-runner.ts';
-import { endBoundMs, type NodeSpec, observerOf, type SimSpec } from './spec.ts';
+import { endDeadlineMs, type NodeSpec, observerOf, type SimSpec } from './spec.ts';
 import { createTrace } from './trace.ts';
 import { createWorkers } from './workers.ts';
-import { isUp, type Sabotage, type SimNode, type World } from './world.ts';
+import { isUp, type Sabotage, type SimNode, type SimWorld } from './world.ts';
 
-export interface Failure {
+export interface SimFailure {
   readonly seed: number;
   /** The violated guarantee, or `crash` if the core threw an exception. */
-  readonly promise: PromiseName | 'crash';
+  readonly guarantee: GuaranteeName | 'crash';
   readonly message: string;
   readonly atMs: number;
   /** The last lines of the transcript. */
@@ -43,7 +43,7 @@ export interface SeedOutcome {
   readonly seed: number;
   readonly traceHash: number;
   readonly counts: Counts;
-  readonly failure: Failure | null;
+  readonly failure: SimFailure | null;
 }
 
 export interface SeedOptions {
@@ -53,9 +53,9 @@ export interface SeedOptions {
   /** Overrides the spec that would be drawn from the seed. */
   readonly spec?: SimSpec;
   /** Ends the simulation early and skips the final checks. */
-  readonly isEnough?: () => boolean;
+  readonly shouldStop?: () => boolean;
   /** An additional checker, called before the guarantee checkers. */
-  readonly watch?: (world: World) => Checker;
+  readonly watch?: (world: SimWorld) => Checker;
 }
 
 const LINES_SHOWN = 30;
@@ -77,7 +77,7 @@ function createSimNode(spec: NodeSpec): SimNode {
     backlog: createBacklog(),
     isWaking: false,
     usage: createUsage(),
-    peers: createPeers(),
+    peers: createGossipPeers(),
     handshakes: { running: 0, waiting: [] },
     syncing: null,
     isSyncedWhilePaused: false,
@@ -98,32 +98,32 @@ function createSimNode(spec: NodeSpec): SimNode {
   return simNode;
 }
 
-function createWorld(spec: SimSpec, options: SeedOptions, linesKept: number): World {
+function createWorld(spec: SimSpec, options: SeedOptions, linesKept: number): SimWorld {
   const nodes = spec.nodes.map(createSimNode);
-  const chance = (purpose: number) => createChance(spec.seed, purpose);
-  const world: World = {
+  const random = (purpose: number) => createSimRandom(spec.seed, purpose);
+  const world: SimWorld = {
     spec,
     core,
-    agenda: createAgenda(),
+    eventQueue: createEventQueue(),
     nodes,
     nodeById: new Map(nodes.map((node) => [node.id, node])),
     network: createNetwork(nodes.length),
     trace: createTrace({ keep: linesKept, ...(options.write === undefined ? {} : { write: options.write }) }),
     counts: createCounts(),
     sabotage: options.sabotage ?? {},
-    chance: {
-      network: chance(PURPOSE.network),
-      disk: chance(PURPOSE.disk),
-      workers: chance(PURPOSE.workers),
-      nodes: chance(PURPOSE.nodes),
+    random: {
+      network: random(RANDOM_STREAM.network),
+      disk: random(RANDOM_STREAM.disk),
+      workers: random(RANDOM_STREAM.workers),
+      nodes: random(RANDOM_STREAM.nodes),
     },
     deliver: (node, event) => deliver(world, node, event),
     step: (node, event) => stepNode(world, node, event),
-    checkers: combine([]),
+    checkers: combineCheckers([]),
     isHealed: false,
     extraLoss: 0,
     sealed: new Set(),
-    orders: { stops: 0, scales: 0, aborts: 0 },
+    commands: { stops: 0, scales: 0, aborts: 0 },
     runs: spec.plan.shards.map(() => []),
   };
   const checks = [
@@ -139,31 +139,31 @@ function createWorld(spec: SimSpec, options: SeedOptions, linesKept: number): Wo
     checkReport,
     checkAvailability,
   ];
-  world.checkers = combine(checks.map((check) => check(world)));
+  world.checkers = combineCheckers(checks.map((check) => check(world)));
   return world;
 }
 
-function schedule(world: World): void {
-  const { spec, agenda } = world;
+function schedule(world: SimWorld): void {
+  const { spec, eventQueue } = world;
   for (const node of world.nodes) {
     if (node.spec.bornMs === Number.POSITIVE_INFINITY) continue;
-    agenda.at(node.spec.bornMs, () => startNode(world, node));
+    eventQueue.at(node.spec.bornMs, () => startNode(world, node));
     if (node.spec.bornMs >= 5000) world.counts.lateJoiners += 1;
   }
-  agenda.at(spec.submitMs, () => submit(world, world.nodes[spec.submitTo]!));
-  for (const fault of spec.faults) agenda.at(fault.atMs, () => strike(world, fault));
+  eventQueue.at(spec.submitMs, () => submit(world, world.nodes[spec.submitTo]!));
+  for (const fault of spec.faults) eventQueue.at(fault.atMs, () => injectFault(world, fault));
   // Heal after all faults that end at `healMs`.
-  agenda.at(spec.healMs + 1, () => heal(world));
+  eventQueue.at(spec.healMs + 1, () => heal(world));
   if (spec.costs !== undefined) maintainMeshes(world);
   const audit = (): void => {
     world.checkers.audit();
-    agenda.after(AUDIT_MS, audit);
+    eventQueue.after(AUDIT_MS, audit);
   };
-  agenda.after(AUDIT_MS, audit);
+  eventQueue.after(AUDIT_MS, audit);
 }
 
-const isOver = (world: World): boolean =>
-  world.agenda.nowMs > world.spec.submitMs + 5000 &&
+const isOver = (world: SimWorld): boolean =>
+  world.eventQueue.nowMs > world.spec.submitMs + 5000 &&
   world.nodes.every(
     (node) =>
       !isUp(node) &&
@@ -171,34 +171,34 @@ const isOver = (world: World): boolean =>
       (node.status !== 'crashed' || node.isGone || world.isHealed),
   );
 
-function play(world: World, { isEnough }: SeedOptions): void {
+function simulate(world: SimWorld, { shouldStop }: SeedOptions): void {
   schedule(world);
-  const boundMs = endBoundMs(world.spec) + 2 * AUDIT_MS;
-  let nextLookMs = 0;
-  while (world.agenda.runNext(boundMs)) {
-    if (world.agenda.nowMs < nextLookMs) continue;
-    nextLookMs = world.agenda.nowMs + 250;
-    if (isEnough?.() === true) return;
+  const deadlineMs = endDeadlineMs(world.spec) + 2 * AUDIT_MS;
+  let nextPollMs = 0;
+  while (world.eventQueue.runNext(deadlineMs)) {
+    if (world.eventQueue.nowMs < nextPollMs) continue;
+    nextPollMs = world.eventQueue.nowMs + 250;
+    if (shouldStop?.() === true) return;
     if (isOver(world)) break;
   }
-  const deathMs = world.agenda.nowMs + 2 * world.spec.timing.stopMs;
-  while (world.agenda.runNext(deathMs)) {
+  const deathMs = world.eventQueue.nowMs + 2 * world.spec.timing.stopMs;
+  while (world.eventQueue.runNext(deathMs)) {
     // Workers exit shortly after their nodes, so drain the remaining events.
   }
   world.checkers.atEnd();
 }
 
-export function playOnce(spec: SimSpec, options: SeedOptions, linesKept: number): SeedOutcome {
+export function simulateOnce(spec: SimSpec, options: SeedOptions, linesKept: number): SeedOutcome {
   const world = createWorld(spec, options, linesKept);
-  let failure: Failure | null = null;
+  let failure: SimFailure | null = null;
   try {
-    play(world, options);
+    simulate(world, options);
   } catch (error) {
-    const promise = error instanceof SimAlarm ? error.promise : 'crash';
+    const guarantee = error instanceof SimAlarm ? error.promise : 'crash';
     const message = error instanceof SimAlarm ? error.message : String(error instanceof Error ? error.stack : error);
-    failure = { seed: spec.seed, promise, message, atMs: world.agenda.nowMs, lines: world.trace.lines.slice(-LINES_SHOWN) };
+    failure = { seed: spec.seed, guarantee, message, atMs: world.eventQueue.nowMs, lines: world.trace.lines.slice(-LINES_SHOWN) };
   }
-  world.counts.virtualSeconds = Math.round(world.agenda.nowMs / 1000);
+  world.counts.virtualSeconds = Math.round(world.eventQueue.nowMs / 1000);
   world.counts.faultFree = spec.isFaultFree ? 1 : 0;
   world.counts.costModels = Number(spec.costs !== undefined);
   world.counts.observers = Number(observerOf(spec) !== undefined);
@@ -210,8 +210,8 @@ export function playOnce(spec: SimSpec, options: SeedOptions, linesKept: number)
 
 export function runSeed(seed: number, options: SeedOptions = {}): SeedOutcome {
   const spec = options.spec ?? drawSpec(seed);
-  const outcome = playOnce(spec, options, 0);
+  const outcome = simulateOnce(spec, options, 0);
   if (outcome.failure === null || options.write !== undefined) return outcome;
-  const again = playOnce(spec, options, LINES_SHOWN);
+  const again = simulateOnce(spec, options, LINES_SHOWN);
   return { ...outcome, failure: { ...outcome.failure, lines: again.failure?.lines ?? [] } };
 }

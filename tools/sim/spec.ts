@@ -4,7 +4,7 @@
 import type { Timing } from '../../node/core/config.ts';
 import type { Capabilities, Manifest, NodeId, NodeRole } from '../../node/core/messages.ts';
 import type { Plan } from '../../node/plan/plan-types.ts';
-import type { Clock } from './clock.ts';
+import type { SimClock } from './clock.ts';
 import type { CostSpec } from './costs.ts';
 
 export interface NodeSpec {
@@ -16,7 +16,7 @@ export interface NodeSpec {
   readonly isBehindNat?: boolean;
   /** True start time. Infinity for an expected node that never starts. */
   readonly bornMs: number;
-  readonly clock: Clock;
+  readonly clock: SimClock;
   readonly capabilities: Capabilities;
 }
 
@@ -34,7 +34,7 @@ export interface NetworkSpec {
 }
 
 /** Per-request failure probabilities of operations outside the core. */
-export interface MisfortuneSpec {
+export interface FailureRates {
   readonly provisionFails: number;
   readonly prepareFails: number;
   readonly loadPlanFails: number;
@@ -42,7 +42,7 @@ export interface MisfortuneSpec {
 }
 
 /** A node index, or 'coordinator' for the acting coordinator at the time of the fault (a random node if there is none). */
-export type Target = number | 'coordinator';
+export type SimFaultTarget = number | 'coordinator';
 
 export type FaultKind =
   | 'partition'
@@ -72,7 +72,7 @@ export interface FaultSpec {
   readonly kind: FaultKind;
   readonly atMs: number;
   readonly durationMs: number;
-  readonly target: Target;
+  readonly target: SimFaultTarget;
   /** Depends on the kind: for example the loss rate, the sync delay, or the fraction of nodes on one side of a partition. */
   readonly amount: number;
 }
@@ -96,7 +96,7 @@ export interface SimSpec {
   readonly costs?: CostSpec;
   /** Indexes of the nodes whose addresses are in the ticket. By default, each node periodically dials one of the first three. */
   readonly ticketSeeds?: readonly number[];
-  readonly misfortune: MisfortuneSpec;
+  readonly failureRates: FailureRates;
   readonly faults: readonly FaultSpec[];
   /** Time at which all faults end. From then on, the run must terminate. */
   readonly healMs: number;
@@ -121,7 +121,7 @@ export const observerOf = (spec: SimSpec): NodeSpec | undefined => spec.nodes.fi
 export const witnessAloneMs = ({ timing }: SimSpec): number => timing.graceMs * 3;
 
 /** Returns the true time by which all nodes must have exited. See p5-nothing-left.ts for tighter limits. */
-export function endBoundMs(spec: SimSpec): number {
+export function endDeadlineMs(spec: SimSpec): number {
   const { timing, plan, manifest } = spec;
   const setupMs = timing.formMsMax + manifest.setupMsMax + timing.startLeadMs;
   const endMs = timing.ownerLeaseMs + timing.stopMs + plan.gracefulStopMs + timing.flushMs + timing.graceMs * 2;

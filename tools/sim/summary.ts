@@ -1,13 +1,13 @@
 // Formats the output of `npm run sim`: each failure with its replay command, and a final coverage summary.
 
 import { COUNTED } from './counts.ts';
-import type { ManyResult } from './many.ts';
-import type { Failure } from './run-seed.ts';
+import type { RunSeedsResult } from './many.ts';
+import type { SimFailure } from './run-seed.ts';
 
-export function describeFailure(failure: Failure, withLines: boolean): string {
+export function describeFailure(failure: SimFailure, withLines: boolean): string {
   const lines = withLines ? failure.lines.map((line) => `    ${line.slice(0, 400)}\n`).join('') : '';
   return (
-    `FAILED seed ${failure.seed} at ${(failure.atMs / 1000).toFixed(3)} s: ${failure.promise === 'crash' ? 'crash: ' : ''}${failure.message}\n${lines}` +
+    `FAILED seed ${failure.seed} at ${(failure.atMs / 1000).toFixed(3)} s: ${failure.guarantee === 'crash' ? 'crash: ' : ''}${failure.message}\n${lines}` +
     `  replay: npm run sim -- --seed ${failure.seed} --trace`
   );
 }
@@ -18,7 +18,7 @@ const tableText = (table: Readonly<Record<string, number>>): string =>
     .map(([name, count]) => `${name} ${count}`)
     .join(', ');
 
-export function describeSummary(result: ManyResult): string {
+export function describeSummary(result: RunSeedsResult): string {
   const { counts, seeds, elapsedMs, failures, jobs } = result;
   const perS = (seeds * 1000) / elapsedMs;
   const lines = [
@@ -28,7 +28,7 @@ export function describeSummary(result: ManyResult): string {
     `node exits: ${tableText(counts.exits)}`,
     failures.length === 0
       ? 'clean'
-      : `${failures.length} FAILED: ${failures.map((failure) => `${failure.seed} (${failure.promise})`).join(', ')}`,
+      : `${failures.length} FAILED: ${failures.map((failure) => `${failure.seed} (${failure.guarantee})`).join(', ')}`,
   ];
   return lines.join('\n');
 }

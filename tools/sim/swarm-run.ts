@@ -2,19 +2,19 @@
 // and measures the results that matter to an operator.
 
 import type { EndReason, Entry } from '../../node/core/messages.ts';
-import { createChance, PURPOSE } from './chance.ts';
-import type { Checker, JudgeStart } from './checkers/checker.ts';
+import { createSimRandom, RANDOM_STREAM } from './chance.ts';
+import type { Checker, EvaluateEffect } from './checkers/checker.ts';
 import { toTrueMs } from './clock.ts';
 import { addHistory } from './history.ts';
 import { crashNode, pauseNode, resumeNode } from './node-runner.ts';
-import { playOnce, type SeedOptions } from './run-seed.ts';
-import { type SwarmShape, swarmSpec } from './swarm-spec.ts';
-import { isUp, type SimNode, type World } from './world.ts';
+import { type SeedOptions, simulateOnce } from './run-seed.ts';
+import { type LargeSwarmOptions, swarmSpec } from './swarm-spec.ts';
+import { isUp, type SimNode, type SimWorld } from './world.ts';
 
 export const SWARM_FAULTS = ['region-loss', 'coordinator-loss', 'coordinator-pause'] as const;
 export type SwarmFault = (typeof SWARM_FAULTS)[number];
 
-export interface SwarmCase extends Omit<SwarmShape, 'durationMs'> {
+export interface SwarmCase extends Omit<LargeSwarmOptions, 'durationMs'> {
   readonly faults: readonly SwarmFault[];
   readonly pauseMs: number;
   /** Seconds of synthetic windows that each node is given before the first fault. */
@@ -22,7 +22,7 @@ export interface SwarmCase extends Omit<SwarmShape, 'durationMs'> {
   /** Skips the shutdown of the nodes, which takes a fifth of the CPU time. */
   readonly stopsAtVerdict?: boolean;
   /** Called with each fault, election and decision as it happens. */
-  readonly tell?: (line: string) => void;
+  readonly log?: (line: string) => void;
   /** Called with every transcript line. */
   readonly write?: (line: string) => void;
 }
@@ -76,17 +76,17 @@ const FAULT_GAP_MS = 20_000;
 const ALARM_LENGTH_MAX = 600;
 
 interface Run {
-  readonly world: World;
+  readonly world: SimWorld;
   readonly swarm: SwarmCase;
   readonly result: SwarmResult;
   coordinator: SimNode;
   /** True time of the coordinator fault, or null once a successor is elected. */
-  struckMs: number | null;
+  faultAtMs: number | null;
   isStarted: boolean;
 }
 
-function tell({ world, swarm }: Run, what: string): void {
-  swarm.tell?.(`${(world.agenda.nowMs / 1000).toFixed(1)} s: ${what}`);
+function log({ world, swarm }: Run, what: string): void {
+  swarm.log?.(`${(world.eventQueue.nowMs / 1000).toFixed(1)} s: ${what}`);
 }
 
 const nameOf = ({ spec, index }: SimNode): string => `${spec.role} ${index} (${spec.capabilities.labels.region})`;
@@ -100,14 +100,14 @@ function regionToLose({ world, coordinator }: Run): SimNode[] {
   return world.nodes.filter((node) => regions[node.index] === regions[index]);
 }
 
-function strike(run: Run, fault: SwarmFault): void {
+function injectSwarmFault(run: Run, fault: SwarmFault): void {
   const { world, coordinator } = run;
   if (run.result.end !== null || !isUp(coordinator)) return;
-  tell(run, fault);
-  if (fault !== 'region-loss') run.struckMs = world.agenda.nowMs;
+  log(run, fault);
+  if (fault !== 'region-loss') run.faultAtMs = world.eventQueue.nowMs;
   if (fault === 'coordinator-pause') {
     pauseNode(world, coordinator);
-    return world.agenda.after(run.swarm.pauseMs, () => resumeNode(world, coordinator));
+    return world.eventQueue.after(run.swarm.pauseMs, () => resumeNode(world, coordinator));
   }
   for (const node of fault === 'region-loss' ? regionToLose(run) : [coordinator]) {
     crashNode(world, node, true);
@@ -119,7 +119,7 @@ function measureSteadyState(run: Run): void {
   const { world, result } = run;
   const before = world.nodes.map(({ usage }) => ({ loopMs: usage.loop.busyMs, statisticsMs: usage.statistics.busyMs }));
   const spanMs = STEADY_TO_MS - STEADY_FROM_MS;
-  world.agenda.after(spanMs, () => {
+  world.eventQueue.after(spanMs, () => {
     const { usage, index, state } = run.coordinator;
     result.loopUtilization = (usage.loop.busyMs - before[index]!.loopMs) / spanMs;
     const statisticsMs = world.nodes.map((node) => node.usage.statistics.busyMs - before[node.index]!.statisticsMs);
@@ -135,37 +135,37 @@ function measureSteadyState(run: Run): void {
 
 function onDecision(run: Run, node: SimNode, entry: Entry): void {
   const { world, swarm, result } = run;
-  if (entry.kind === 'roster') tell(run, `${entry.body.add.length} nodes enter the roster`);
-  if (entry.kind === 'down') tell(run, `${entry.body.nodes.length} nodes are lost`);
+  if (entry.kind === 'roster') log(run, `${entry.body.add.length} nodes enter the roster`);
+  if (entry.kind === 'down') log(run, `${entry.body.nodes.length} nodes are lost`);
   if (entry.kind === 'committee' && entry.body.outgoing.length === 0)
-    tell(run, `the voters are ${entry.body.voters.map((id) => nameOf(world.nodeById.get(id)!)).join(', ')}`);
+    log(run, `the voters are ${entry.body.voters.map((id) => nameOf(world.nodeById.get(id)!)).join(', ')}`);
   if (entry.kind !== 'phase') return;
   const { phase, reason, atSwarmMs } = entry.body;
-  tell(run, reason === null ? phase : `${phase} (${reason})`);
+  log(run, reason === null ? phase : `${phase} (${reason})`);
   result.end ??= reason;
   if (phase === 'sealed') result.hasVerdict = true;
   if (phase !== 'running' || run.isStarted) return;
   run.isStarted = true;
   result.seedSentBytes = world.nodes[0]!.usage.sentBytes;
   const t0Ms = toTrueMs(node.clock, atSwarmMs - node.state!.clock.offsetMs);
-  world.agenda.at(t0Ms + STEADY_FROM_MS, () => measureSteadyState(run));
-  const chance = createChance(swarm.seed, PURPOSE.faults);
+  world.eventQueue.at(t0Ms + STEADY_FROM_MS, () => measureSteadyState(run));
+  const random = createSimRandom(swarm.seed, RANDOM_STREAM.faults);
   for (const [index, fault] of swarm.faults.entries())
-    world.agenda.at(t0Ms + STEADY_TO_MS + index * FAULT_GAP_MS + chance.between(1, 1000), () => strike(run, fault));
+    world.eventQueue.at(t0Ms + STEADY_TO_MS + index * FAULT_GAP_MS + random.between(1, 1000), () => injectSwarmFault(run, fault));
 }
 
 function onElected(run: Run, node: SimNode, term: number): void {
   const { world, result } = run;
-  tell(run, `${nameOf(node)} leads term ${term}`);
+  log(run, `${nameOf(node)} leads term ${term}`);
   const isPlanned = world.counts.elections === 1 || !run.coordinator.spec.voter;
-  if (run.struckMs !== null) result.successorMs ??= world.agenda.nowMs - run.struckMs;
+  if (run.faultAtMs !== null) result.successorMs ??= world.eventQueue.nowMs - run.faultAtMs;
   else if (!isPlanned) result.needlessElections += 1;
-  run.struckMs = null;
+  run.faultAtMs = null;
   run.coordinator = node;
 }
 
 /** The P6 checker verifies that every window not listed as missing is in the report. */
-function countWindows({ world, result }: Run, { missing }: JudgeStart): void {
+function countWindows({ world, result }: Run, { missing }: EvaluateEffect): void {
   const survivors = world.nodes.filter((node) => node.spec.role === 'load' && !node.isGone);
   const lastOf = new Map(survivors.map((node) => [node.id, node.disk.windowLast]));
   result.survivorWindows = survivors.reduce((sum, node) => sum + node.disk.windowLast, 0);
@@ -174,8 +174,8 @@ function countWindows({ world, result }: Run, { missing }: JudgeStart): void {
     if (lastOf.has(node)) result.missingWindows += Math.max(0, (to ?? lastOf.get(node)!) - from + 1);
 }
 
-function watch(world: World, swarm: SwarmCase, result: SwarmResult): Checker {
-  const run: Run = { world, swarm, result, coordinator: world.nodes[0]!, struckMs: null, isStarted: false };
+function watch(world: SimWorld, swarm: SwarmCase, result: SwarmResult): Checker {
+  const run: Run = { world, swarm, result, coordinator: world.nodes[0]!, faultAtMs: null, isStarted: false };
   const lastBootMs = Math.max(...world.spec.nodes.map(({ bornMs }) => bornMs));
   const joined = new Set<SimNode>();
   let lastJoinMs = 0;
@@ -184,20 +184,20 @@ function watch(world: World, swarm: SwarmCase, result: SwarmResult): Checker {
     afterStep(node, event, effects) {
       if (event.type === 'peer-up' && !joined.has(node)) {
         joined.add(node);
-        lastJoinMs = world.agenda.nowMs;
+        lastJoinMs = world.eventQueue.nowMs;
       }
       for (const report of effects.report) {
         if (report.event === 'became-coordinator') onElected(run, node, report.term);
         if (report.event !== 'lost-coordination') continue;
-        tell(run, `${nameOf(node)} resigns: ${report.reason}`);
+        log(run, `${nameOf(node)} resigns: ${report.reason}`);
         if (node.spec.voter) result.resignations += 1;
       }
       for (const entry of effects.persist) onDecision(run, node, entry);
     },
     runBegins(_node, { shard }) {
       if (!waiting.delete(shard) || waiting.size > 0) return;
-      result.startMs = world.agenda.nowMs - lastJoinMs;
-      result.startAfterBootMs = world.agenda.nowMs - lastBootMs;
+      result.startMs = world.eventQueue.nowMs - lastJoinMs;
+      result.startAfterBootMs = world.eventQueue.nowMs - lastBootMs;
     },
     runEnds(node, _claim, isFinished) {
       if (!isFinished && !node.isGone && result.end === null) result.stoppedShards += 1;
@@ -228,10 +228,10 @@ export function runSwarm(swarm: SwarmCase): SwarmResult {
   const spec = swarmSpec({ ...swarm, durationMs: STEADY_TO_MS + 1000 + swarm.faults.length * FAULT_GAP_MS });
   const options: SeedOptions = {
     watch: (world) => watch(world, swarm, result),
-    isEnough: () => swarm.stopsAtVerdict === true && result.hasVerdict,
+    shouldStop: () => swarm.stopsAtVerdict === true && result.hasVerdict,
     ...(swarm.write === undefined ? {} : { write: swarm.write }),
   };
-  result.alarm = playOnce(spec, options, 0).failure?.message ?? null;
+  result.alarm = simulateOnce(spec, options, 0).failure?.message ?? null;
   return result;
 }
 
@@ -253,7 +253,7 @@ export function missedGoals(result: SwarmResult): string[] {
 }
 
 const seconds = (ms: number | null): string => (ms === null ? 'never' : `${(ms / 1000).toFixed(1)} s`);
-const percent = (share: number): string => `${Math.round(100 * share)} %`;
+const percent = (ratio: number): string => `${Math.round(100 * ratio)} %`;
 
 export function describeSwarm(result: SwarmResult): string {
   return [

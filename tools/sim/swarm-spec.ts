@@ -5,11 +5,11 @@ import { createHash } from 'node:crypto';
 import { timingFor } from '../../node/core/config.ts';
 import type { Manifest } from '../../node/core/messages.ts';
 import type { Plan, Shard } from '../../node/plan/plan-types.ts';
-import { type Chance, createChance, PURPOSE } from './chance.ts';
+import { createSimRandom, RANDOM_STREAM, type SimRandom } from './chance.ts';
 import { REGIONS } from './costs.ts';
 import type { NodeSpec, SimSpec } from './spec.ts';
 
-export interface SwarmShape {
+export interface LargeSwarmOptions {
   readonly seed: number;
   readonly loadNodes: number;
   /**
@@ -31,7 +31,7 @@ const ENDPOINTS_PER_SHARD = 50;
 /** The clocks of cloud instances drift by at most 100 ppm. */
 const DRIFT = 0.0001;
 const TYPES = ['browser', 'exec', 'h323', 'hls', 'http', 'rtp', 'sip', 'sipp', 'viewer', 'webrtc', 'websocket'];
-const VENDORS = ['aws', 'gce', 'linode'];
+const PROVIDERS = ['aws', 'gce', 'linode'];
 
 /** Returns an ID as long as a real peer ID, because IDs dominate the size of rosters and version vectors. */
 function peerId(seed: number, index: number): string {
@@ -40,31 +40,31 @@ function peerId(seed: number, index: number): string {
   return Object.keys({ [`12D3KooW${digest.slice(0, 39)}-${String(index).padStart(4, '0')}`]: 0 })[0]!;
 }
 
-const regionOf = ({ seed }: SwarmShape, index: number): number => (seed + index) % REGIONS.length;
+const regionOf = ({ seed }: LargeSwarmOptions, index: number): number => (seed + index) % REGIONS.length;
 
-function nodeOf(shape: SwarmShape, chance: Chance, index: number): NodeSpec {
-  const isWitness = index <= shape.dedicatedVoters;
-  const isObserver = index === 0 && shape.dedicatedVoters > 0;
-  const region = regionOf(shape, index);
+function nodeOf(options: LargeSwarmOptions, random: SimRandom, index: number): NodeSpec {
+  const isWitness = index <= options.dedicatedVoters;
+  const isObserver = index === 0 && options.dedicatedVoters > 0;
+  const region = regionOf(options, index);
   return {
     index,
-    id: peerId(shape.seed, index),
+    id: peerId(options.seed, index),
     role: isWitness ? 'witness' : 'load',
     voter: !isObserver,
     isBehindNat: isObserver,
-    bornMs: index === 0 ? SEED_MS : isWitness ? chance.between(0, SEED_MS) : FIRST_BOOT_MS + chance.between(0, BOOT_MS),
-    clock: { offsetMs: chance.whole(0, 1e7), rate: 1 + chance.between(-DRIFT, DRIFT) },
+    bornMs: index === 0 ? SEED_MS : isWitness ? random.between(0, SEED_MS) : FIRST_BOOT_MS + random.between(0, BOOT_MS),
+    clock: { offsetMs: random.integer(0, 1e7), rate: 1 + random.between(-DRIFT, DRIFT) },
     capabilities: {
       types: isWitness ? [] : TYPES,
       cores: 2,
       memoryMb: 4096,
       capacityMillicores: isWitness ? 0 : 2000,
-      labels: { vendor: VENDORS[region % VENDORS.length]!, region: REGIONS[region]! },
+      labels: { vendor: PROVIDERS[region % PROVIDERS.length]!, region: REGIONS[region]! },
     },
   };
 }
 
-function planOf({ seed, loadNodes, durationMs }: SwarmShape): Plan {
+function planOf({ seed, loadNodes, durationMs }: LargeSwarmOptions): Plan {
   const stripes = SHARDS_PER_NODE * loadNodes;
   const shards = Array.from(
     { length: stripes },
@@ -91,11 +91,11 @@ function planOf({ seed, loadNodes, durationMs }: SwarmShape): Plan {
   return { hash: `plan-${seed}`, shards, ...totals, durationMs, gracefulStopMs: 2000, restartRatePerS: 1000 };
 }
 
-export function swarmSpec(shape: SwarmShape): SimSpec {
-  const { seed, loadNodes, dedicatedVoters, onCoordinatorLoss, syncMs } = shape;
-  const chance = createChance(seed, PURPOSE.draw);
-  const nodes = Array.from({ length: 1 + dedicatedVoters + loadNodes }, (_, index) => nodeOf(shape, chance, index));
-  const plan = planOf(shape);
+export function swarmSpec(options: LargeSwarmOptions): SimSpec {
+  const { seed, loadNodes, dedicatedVoters, onCoordinatorLoss, syncMs } = options;
+  const random = createSimRandom(seed, RANDOM_STREAM.draw);
+  const nodes = Array.from({ length: 1 + dedicatedVoters + loadNodes }, (_, index) => nodeOf(options, random, index));
+  const plan = planOf(options);
   return {
     seed,
     nodes,
@@ -119,8 +119,8 @@ export function swarmSpec(shape: SwarmShape): SimSpec {
     submitMs: SEED_MS + 200,
     submitTo: 0,
     network: { loss: 0, duplicates: 0, overtaking: 0, gossipLoss: 0, gossipLossJoining: 0, delayMsMin: 0, delayMsMax: 0 },
-    costs: { regions: nodes.map(({ index }) => regionOf(shape, index)), syncMs },
-    misfortune: { provisionFails: 0, prepareFails: 0, loadPlanFails: 0, teardownFails: 0 },
+    costs: { regions: nodes.map(({ index }) => regionOf(options, index)), syncMs },
+    failureRates: { provisionFails: 0, prepareFails: 0, loadPlanFails: 0, teardownFails: 0 },
     faults: [],
     // The checkers are strictest after the heal, and the faults of a large swarm do not justify relaxing them.
     healMs: 0,

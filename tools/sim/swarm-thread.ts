@@ -9,7 +9,7 @@ const HEAP = { maxOldGenerationSizeMb: 8192, maxYoungGenerationSizeMb: 384 };
 
 if (!isMainThread && workerData?.swarm !== undefined) parentPort?.postMessage(runSwarm(workerData.swarm));
 
-export function runSwarmInThread(swarm: Omit<SwarmCase, 'tell' | 'write'>): Promise<SwarmResult> {
+export function runSwarmInThread(swarm: Omit<SwarmCase, 'log' | 'write'>): Promise<SwarmResult> {
   return new Promise((resolve, reject) => {
     const worker = new Worker(new URL(import.meta.url), { workerData: { swarm }, resourceLimits: HEAP });
     worker.on('message', resolve);

@@ -4,24 +4,24 @@
 import { HANDSHAKES_MAX } from '../../node/adapters/mesh/handshakes.ts';
 import { DEFAULT_MESH_LIMITS } from '../../node/adapters/mesh/limits.ts';
 import { bytesCostMs, COST_MS, type CostSpec, HANDSHAKE_ROUND_TRIPS, oneWayMs, UPLINK_BYTES_PER_MS } from './costs.ts';
-import { occupy, type Work } from './event-loop.ts';
-import type { SimNode, World } from './world.ts';
+import { occupy, type SimWork } from './event-loop.ts';
+import type { SimNode, SimWorld } from './world.ts';
 
 /** Maximum queuing delay, as a fraction of the propagation delay. */
-const JITTER_SHARE = 0.1;
+const JITTER_RATIO = 0.1;
 /** Fraction of packets that are lost. TCP retransmits them after a round trip plus its minimum timeout. */
-const RETRANSMITTED_SHARE = 0.002;
+const RETRANSMIT_RATE = 0.002;
 const RETRANSMIT_MS_MIN = 200;
 
 /** Delivers work to a node after a delay, unless the node has restarted by then. */
-export function bring(world: World, node: SimNode, delayMs: number, work: Work): void {
-  const life = node.life;
-  world.agenda.after(delayMs, () => {
-    if (node.life === life) world.deliver(node, work);
+export function deliverAfter(world: SimWorld, node: SimNode, delayMs: number, work: SimWork): void {
+  const incarnation = node.incarnation;
+  world.eventQueue.after(delayMs, () => {
+    if (node.incarnation === incarnation) world.deliver(node, work);
   });
 }
 
-export const pairKey = (world: World, a: SimNode, b: SimNode): number =>
+export const pairKey = (world: SimWorld, a: SimNode, b: SimNode): number =>
   Math.min(a.index, b.index) * world.network.size + Math.max(a.index, b.index);
 
 /** The inbound handshakes of one process, queued as in node/adapters/mesh/handshakes.ts. */
@@ -38,9 +38,16 @@ function admitHandshakes(handshakes: Handshakes): void {
  * Simulates `a` dialing `b`. Calls `onOpen` and then the callbacks queued in `network.opening`, or calls `onTimeout`.
  * Calls neither if the connection breaks first.
  */
-export function shakeHands(world: World, costs: CostSpec, a: SimNode, b: SimNode, onOpen: () => void, onTimeout: () => void): void {
-  const { agenda, network } = world;
-  const { handshakes, life } = b;
+export function simulateHandshake(
+  world: SimWorld,
+  costs: CostSpec,
+  a: SimNode,
+  b: SimNode,
+  onOpen: () => void,
+  onTimeout: () => void,
+): void {
+  const { eventQueue, network } = world;
+  const { handshakes, incarnation } = b;
   const key = pairKey(world, a, b);
   const waiting = [onOpen];
   network.opening.set(key, waiting);
@@ -55,40 +62,40 @@ export function shakeHands(world: World, costs: CostSpec, a: SimNode, b: SimNode
   let endsLeft = 2;
   const finishEnd = (): void => {
     endsLeft -= 1;
-    if (endsLeft === 0) agenda.after(COST_MS.handshake + halfMs, open);
+    if (endsLeft === 0) eventQueue.after(COST_MS.handshake + halfMs, open);
   };
   const accept = (): void => {
     finishEnd();
-    agenda.after(roundTripMs, () => {
+    eventQueue.after(roundTripMs, () => {
       handshakes.running -= 1;
       admitHandshakes(handshakes);
     });
   };
   const takeTurn = (): void => {
-    if (!isOpening() || b.life !== life) return;
+    if (!isOpening() || b.incarnation !== incarnation) return;
     handshakes.running += 1;
-    bring(world, b, 0, { type: 'job', costMs: COST_MS.handshake, run: accept });
+    deliverAfter(world, b, 0, { type: 'job', costMs: COST_MS.handshake, run: accept });
   };
-  bring(world, a, halfMs, { type: 'job', costMs: COST_MS.handshake, run: finishEnd });
-  agenda.after(halfMs, () => {
+  deliverAfter(world, a, halfMs, { type: 'job', costMs: COST_MS.handshake, run: finishEnd });
+  eventQueue.after(halfMs, () => {
     handshakes.waiting.push(takeTurn);
     admitHandshakes(handshakes);
   });
-  agenda.after(DEFAULT_MESH_LIMITS.dialMsMax, () => {
+  eventQueue.after(DEFAULT_MESH_LIMITS.dialMsMax, () => {
     if (isOpening()) onTimeout();
   });
 }
 
 /** Charges the sender for a message and returns the delay until it arrives. */
-export function transitMs(world: World, costs: CostSpec, from: SimNode, to: SimNode, bytes: number): number {
+export function transitMs(world: SimWorld, costs: CostSpec, from: SimNode, to: SimNode, bytes: number): number {
   const { usage } = from;
-  const chance = world.chance.network;
+  const random = world.random.network;
   occupy(world, usage.loop, COST_MS.send + bytesCostMs(bytes));
   usage.sentBytes += bytes;
   usage.uplinkFreeMs = Math.max(usage.uplinkFreeMs, usage.loop.freeMs) + bytes / UPLINK_BYTES_PER_MS;
-  const wayMs = oneWayMs(costs, from.index, to.index);
-  const retransmitMs = chance.yes(RETRANSMITTED_SHARE) ? RETRANSMIT_MS_MIN + 2 * wayMs : 0;
-  return usage.uplinkFreeMs - world.agenda.nowMs + wayMs * chance.between(1, 1 + JITTER_SHARE) + retransmitMs;
+  const propagationMs = oneWayMs(costs, from.index, to.index);
+  const retransmitMs = random.bernoulli(RETRANSMIT_RATE) ? RETRANSMIT_MS_MIN + 2 * propagationMs : 0;
+  return usage.uplinkFreeMs - world.eventQueue.nowMs + propagationMs * random.between(1, 1 + JITTER_RATIO) + retransmitMs;
 }
 
 export const receiveCostMs = (bytes: number): number => COST_MS.receive + bytesCostMs(bytes);

@@ -5,19 +5,19 @@
 import { followingSpan } from '../../node/report/window-span.ts';
 import { toNodeMs } from './clock.ts';
 import { runSender } from './delivery.ts';
-import { isUp, type SimNode, type World } from './world.ts';
+import { isUp, type SimNode, type SimWorld } from './world.ts';
 
 const WINDOW_MS = 1000;
 const PAYLOAD = new Uint8Array(0);
 
-export function closeWindows(world: World, node: SimNode): void {
-  const { life } = node;
+export function closeWindows(world: SimWorld, node: SimNode): void {
+  const { incarnation } = node;
   const stepMs = WINDOW_MS / node.clock.rate;
-  let openedMs = world.agenda.nowMs;
+  let openedMs = world.eventQueue.nowMs;
   let endedSwarmMs: number | null = null;
   const close = (): void => {
-    const closedMs = world.agenda.nowMs;
-    if (node.life !== life || node.status !== 'live' || node.ghost.doneMs >= 0 || closedMs <= openedMs) return;
+    const closedMs = world.eventQueue.nowMs;
+    if (node.incarnation !== incarnation || node.status !== 'live' || node.ghost.doneMs >= 0 || closedMs <= openedMs) return;
     const toSwarmMs = (trueMs: number): number => toNodeMs(node.clock, trueMs) + node.state!.clock.offsetMs;
     const { startMs: startSwarmMs, durationMs } = followingSpan(endedSwarmMs, toSwarmMs(openedMs), toSwarmMs(closedMs));
     endedSwarmMs = startSwarmMs + durationMs;
@@ -32,10 +32,10 @@ export function closeWindows(world: World, node: SimNode): void {
     world.deliver(node, { type: 'window-closed', nowMs: 0, window: { number: node.disk.windowLast, payload: PAYLOAD } });
   };
   const closeEachSecond = (): void => {
-    if (node.life !== life || !isUp(node)) return;
-    world.agenda.after(stepMs, closeEachSecond);
+    if (node.incarnation !== incarnation || !isUp(node)) return;
+    world.eventQueue.after(stepMs, closeEachSecond);
     close();
   };
   node.closeWindow = close;
-  world.agenda.after(stepMs * world.chance.nodes.between(0.1, 1), closeEachSecond);
+  world.eventQueue.after(stepMs * world.random.nodes.between(0.1, 1), closeEachSecond);
 }

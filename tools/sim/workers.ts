@@ -4,10 +4,10 @@
 // Workers are separate processes. They keep running while their node is paused, enforce the grant themselves on the
 // node's clock, and exit shortly after their node dies. Their messages to a paused node are queued.
 
-import type { Start, Stop } from '../../node/core/events.ts';
+import type { StartEffect, StopEffect } from '../../node/core/events.ts';
 import type { Claim } from '../../node/core/messages.ts';
 import { toNodeMs, toTrueMs } from './clock.ts';
-import type { ShardRun, SimNode, World } from './world.ts';
+import type { ShardRun, SimNode, SimWorld } from './world.ts';
 
 interface Load {
   readonly claim: Claim;
@@ -22,11 +22,11 @@ interface Load {
  * different clock.
  */
 const DELIVERED_ERROR_MS = 400;
-const DELIVERED_ERROR_SHARE = 0.012;
+const DELIVERED_ERROR_RATIO = 0.012;
 
-export interface Workers {
+export interface SimWorkers {
   readonly node: SimNode;
-  readonly life: number;
+  readonly incarnation: number;
   readonly loads: Map<string, Load>;
   /** Expiry of the grant, on the node's clock. */
   untilMs: number;
@@ -34,9 +34,9 @@ export interface Workers {
   areDead: boolean;
 }
 
-export const createWorkers = (node: SimNode, life: number): Workers => ({
+export const createWorkers = (node: SimNode, incarnation: number): SimWorkers => ({
   node,
-  life,
+  incarnation,
   loads: new Map(),
   untilMs: Number.NEGATIVE_INFINITY,
   isGuardScheduled: false,
@@ -44,37 +44,37 @@ export const createWorkers = (node: SimNode, life: number): Workers => ({
 });
 
 const keyOf = (claim: Claim): string => `${claim.shard}.${claim.epoch}`;
-const localNowMs = (world: World, workers: Workers): number => toNodeMs(workers.node.clock, world.agenda.nowMs);
+const localNowMs = (world: SimWorld, workers: SimWorkers): number => toNodeMs(workers.node.clock, world.eventQueue.nowMs);
 
-function tellStopped(world: World, workers: Workers, claims: readonly Claim[], finished: boolean): void {
+function reportStopped(world: SimWorld, workers: SimWorkers, claims: readonly Claim[], finished: boolean): void {
   const { node } = workers;
-  if (node.life === workers.life) world.deliver(node, { type: 'load-stopped', nowMs: 0, claims, finished });
+  if (node.incarnation === workers.incarnation) world.deliver(node, { type: 'load-stopped', nowMs: 0, claims, finished });
 }
 
 /** Ends the current load interval. The claim may continue in a restarted worker. */
-function endRun(world: World, workers: Workers, load: Load, finished: boolean): void {
+function endRun(world: SimWorld, workers: SimWorkers, load: Load, finished: boolean): void {
   const { run } = load;
   if (run === null) return;
   load.run = null;
   const { stopMs } = world.spec.plan.shards[load.claim.shard]!;
-  run.isFinished = finished || localNowMs(world, workers) >= load.stopAtNodeMs - DELIVERED_ERROR_MS - stopMs * DELIVERED_ERROR_SHARE;
-  run.endMs = world.agenda.nowMs;
-  workers.node.ghost.loadEndedMs = world.agenda.nowMs;
+  run.isFinished = finished || localNowMs(world, workers) >= load.stopAtNodeMs - DELIVERED_ERROR_MS - stopMs * DELIVERED_ERROR_RATIO;
+  run.endMs = world.eventQueue.nowMs;
+  workers.node.ghost.loadEndedMs = world.eventQueue.nowMs;
   world.checkers.runEnds(workers.node, load.claim, finished);
 }
 
-function endLoad(world: World, workers: Workers, load: Load, finished: boolean): void {
+function endLoad(world: SimWorld, workers: SimWorkers, load: Load, finished: boolean): void {
   workers.loads.delete(keyOf(load.claim));
   endRun(world, workers, load, finished);
 }
 
 /** Ends the loads after `delayMs` and reports them in one event. The delay is short enough to ignore clock drift. */
-function windDown(world: World, workers: Workers, loads: readonly Load[], delayMs: number, finished: boolean): void {
+function windDown(world: SimWorld, workers: SimWorkers, loads: readonly Load[], delayMs: number, finished: boolean): void {
   for (const load of loads) load.phase = 'stopping';
-  world.agenda.after(delayMs, () => {
+  world.eventQueue.after(delayMs, () => {
     if (workers.areDead) return;
     for (const load of loads) endLoad(world, workers, load, finished);
-    tellStopped(
+    reportStopped(
       world,
       workers,
       loads.map((load) => load.claim),
@@ -83,27 +83,27 @@ function windDown(world: World, workers: Workers, loads: readonly Load[], delayM
   });
 }
 
-const notStopping = (workers: Workers): Load[] => [...workers.loads.values()].filter((load) => load.phase !== 'stopping');
+const notStopping = (workers: SimWorkers): Load[] => [...workers.loads.values()].filter((load) => load.phase !== 'stopping');
 
 /** The workers' watchdog: all load stops within `stopMs` after the grant expires. */
-function guardGrant(world: World, workers: Workers): void {
+function guardGrant(world: SimWorld, workers: SimWorkers): void {
   workers.isGuardScheduled = false;
   if (workers.areDead || workers.loads.size === 0 || world.sabotage.workersIgnoreGrant === true) return;
   if (localNowMs(world, workers) < workers.untilMs) return scheduleGuard(world, workers);
-  const lapsing = notStopping(workers);
-  if (lapsing.length === 0) return;
+  const expired = notStopping(workers);
+  if (expired.length === 0) return;
   world.counts.lapses += 1;
-  world.trace.note(world.agenda.nowMs, `workers of ${workers.node.id}: grant expired, stopping ${lapsing.length} loads`);
-  windDown(world, workers, lapsing, world.chance.workers.between(0, world.spec.timing.stopMs * 0.98), false);
+  world.trace.note(world.eventQueue.nowMs, `workers of ${workers.node.id}: grant expired, stopping ${expired.length} loads`);
+  windDown(world, workers, expired, world.random.workers.between(0, world.spec.timing.stopMs * 0.98), false);
 }
 
-function scheduleGuard(world: World, workers: Workers): void {
+function scheduleGuard(world: SimWorld, workers: SimWorkers): void {
   if (workers.isGuardScheduled || workers.untilMs === Number.NEGATIVE_INFINITY) return;
   workers.isGuardScheduled = true;
-  world.agenda.at(toTrueMs(workers.node.clock, workers.untilMs) + 0.01, () => guardGrant(world, workers));
+  world.eventQueue.at(toTrueMs(workers.node.clock, workers.untilMs) + 0.01, () => guardGrant(world, workers));
 }
 
-function beginLoad(world: World, workers: Workers, load: Load): void {
+function beginLoad(world: SimWorld, workers: SimWorkers, load: Load): void {
   if (workers.areDead || load.phase !== 'waiting') return;
   const { node } = workers;
   if (localNowMs(world, workers) >= workers.untilMs && world.sabotage.workersIgnoreGrant !== true) {
@@ -114,21 +114,21 @@ function beginLoad(world: World, workers: Workers, load: Load): void {
   load.run = {
     nodeIndex: node.index,
     claim: load.claim,
-    beginMs: world.agenda.nowMs,
+    beginMs: world.eventQueue.nowMs,
     endMs: Number.POSITIVE_INFINITY,
     isFinished: false,
-    isTornOff: false,
+    isLostWithWorker: false,
   };
   world.runs[load.claim.shard]!.push(load.run);
   world.counts.runsOfShards += 1;
   world.checkers.runBegins(node, load.claim);
-  const politeMs = world.chance.workers.between(0, world.spec.plan.gracefulStopMs * 0.5);
-  world.agenda.at(toTrueMs(node.clock, load.stopAtNodeMs) + politeMs, () => {
+  const gracefulMs = world.random.workers.between(0, world.spec.plan.gracefulStopMs * 0.5);
+  world.eventQueue.at(toTrueMs(node.clock, load.stopAtNodeMs) + gracefulMs, () => {
     if (!workers.areDead && load.phase === 'running') windDown(world, workers, [load], 0, true);
   });
 }
 
-export function startLoad(world: World, workers: Workers, start: Extract<Start, { what: 'load' }>): void {
+export function startLoad(world: SimWorld, workers: SimWorkers, start: Extract<StartEffect, { what: 'load' }>): void {
   const { node } = workers;
   const shard = world.spec.plan.shards[start.claim.shard];
   if (shard === undefined || workers.loads.has(keyOf(start.claim))) return;
@@ -136,16 +136,16 @@ export function startLoad(world: World, workers: Workers, start: Extract<Start, 
   const load: Load = { claim: start.claim, phase: 'waiting', run: null, stopAtNodeMs };
   workers.loads.set(keyOf(start.claim), load);
   if (stopAtNodeMs <= localNowMs(world, workers)) return windDown(world, workers, [load], 1, true);
-  world.agenda.at(toTrueMs(node.clock, start.t0Ms + shard.startMs), () => beginLoad(world, workers, load));
+  world.eventQueue.at(toTrueMs(node.clock, start.t0Ms + shard.startMs), () => beginLoad(world, workers, load));
   scheduleGuard(world, workers);
 }
 
-export function grantLoad(world: World, workers: Workers, untilMs: number): void {
+export function grantLoad(world: SimWorld, workers: SimWorkers, untilMs: number): void {
   workers.untilMs = untilMs;
   scheduleGuard(world, workers);
 }
 
-export function stopLoad(world: World, workers: Workers, stop: Stop): void {
+export function stopLoad(world: SimWorld, workers: SimWorkers, stop: StopEffect): void {
   const known: Load[] = [];
   const unknown: Claim[] = [];
   for (const claim of stop.claims) {
@@ -154,37 +154,37 @@ export function stopLoad(world: World, workers: Workers, stop: Stop): void {
     else if (load.phase !== 'stopping') known.push(load);
   }
   // Reply asynchronously, because earlier messages from the workers may still be in flight to the node.
-  if (unknown.length > 0) world.agenda.after(0.2, () => tellStopped(world, workers, unknown, false));
+  if (unknown.length > 0) world.eventQueue.after(0.2, () => reportStopped(world, workers, unknown, false));
   const { stopMs } = world.spec.timing;
   if (known.length > 0)
-    windDown(world, workers, known, Math.min(stopMs, stop.graceMs + 50) * world.chance.workers.between(0.01, 0.98), false);
+    windDown(world, workers, known, Math.min(stopMs, stop.graceMs + 50) * world.random.workers.between(0.01, 0.98), false);
 }
 
 /** Crashes and restarts a worker process. The same claims resume after a gap, and the node's core is not notified. */
-export function crashWorkers(world: World, workers: Workers, gapMs: number): void {
+export function crashWorkers(world: SimWorld, workers: SimWorkers, gapMs: number): void {
   if (workers.areDead) return;
   for (const load of workers.loads.values()) {
     if (load.phase !== 'running') continue;
-    load.run!.isTornOff = true;
+    load.run!.isLostWithWorker = true;
     endRun(world, workers, load, false);
     load.phase = 'waiting';
-    world.agenda.after(gapMs, () => {
+    world.eventQueue.after(gapMs, () => {
       if (workers.loads.get(keyOf(load.claim)) === load) beginLoad(world, workers, load);
     });
   }
 }
 
 /** Stops the workers after their node has crashed or exited, as they do when they detect the closed IPC channel. */
-export function killWorkers(world: World, workers: Workers): void {
+export function killWorkers(world: SimWorld, workers: SimWorkers): void {
   if (world.sabotage.workersOutliveNode === true) return;
-  world.agenda.after(world.chance.workers.between(0, 100), () => {
+  world.eventQueue.after(world.random.workers.between(0, 100), () => {
     workers.areDead = true;
     for (const load of [...workers.loads.values()]) endLoad(world, workers, load, false);
   });
 }
 
 /** Returns the number of loads that are currently running. */
-export function runningCount(workers: Workers): number {
+export function runningCount(workers: SimWorkers): number {
   let count = 0;
   for (const load of workers.loads.values()) if (load.run !== null) count += 1;
   return count;

@@ -5,24 +5,24 @@ import type { ExitName } from '../../node/base/errors.ts';
 import type { NodeConfig } from '../../node/core/config.ts';
 import type { Effects, NodeEvent } from '../../node/core/events.ts';
 import type { Claim, Entry, NodeId } from '../../node/core/messages.ts';
-import type { Range } from '../../node/delivery/messages.ts';
+import type { WindowRange } from '../../node/delivery/messages.ts';
 import type { ReplicaEffects } from '../../node/delivery/replica-state.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
-import type { Agenda } from './agenda.ts';
-import type { Chance } from './chance.ts';
+import type { EventQueue } from './agenda.ts';
+import type { SimRandom } from './chance.ts';
 import type { Checkers } from './checkers/checker.ts';
-import type { Clock } from './clock.ts';
+import type { SimClock } from './clock.ts';
 import type { Core, NodeState } from './core.ts';
 import type { Counts } from './counts.ts';
-import type { Delivery } from './delivery.ts';
-import type { Disk } from './disk.ts';
-import type { Backlog, Usage, Work } from './event-loop.ts';
-import type { Peers } from './gossip-mesh.ts';
-import type { Network } from './network.ts';
+import type { SimDelivery } from './delivery.ts';
+import type { SimDisk } from './disk.ts';
+import type { LowPriorityBacklog, NodeUsage, SimWork } from './event-loop.ts';
+import type { GossipPeers } from './gossip-mesh.ts';
+import type { SimNetwork } from './network.ts';
 import type { NodeSpec, SimSpec } from './spec.ts';
 import type { Trace } from './trace.ts';
 import type { Handshakes } from './wan.ts';
-import type { Workers } from './workers.ts';
+import type { SimWorkers } from './workers.ts';
 
 export type NodeStatus = 'unborn' | 'live' | 'paused' | 'crashed' | 'exited';
 
@@ -30,23 +30,23 @@ export interface SimNode {
   readonly spec: NodeSpec;
   readonly index: number;
   readonly id: NodeId;
-  clock: Clock;
+  clock: SimClock;
   status: NodeStatus;
   /** Number of starts. Events scheduled by an earlier incarnation are discarded. */
-  life: number;
+  incarnation: number;
   state: NodeState | null;
   bornMs: number;
   crashedMs: number;
   /** The node has crashed and will not restart. */
   isGone: boolean;
   /** Work that arrived while the node was paused, syncing or busy, in order. */
-  inbox: Work[];
-  backlog: Backlog;
+  inbox: SimWork[];
+  backlog: LowPriorityBacklog;
   /** True if a task is scheduled to drain the inbox when the event loop becomes free. */
   isWaking: boolean;
-  readonly usage: Usage;
+  readonly usage: NodeUsage;
   /** Maintained only under the cost model. */
-  peers: Peers;
+  peers: GossipPeers;
   handshakes: Handshakes;
   /** Effects whose `persist` entries are being synced to disk. The core is not stepped during a sync. */
   syncing: Effects | null;
@@ -55,10 +55,10 @@ export interface SimNode {
   /** True time of the tick that is scheduled next. */
   tickAtMs: number;
   tickStreak: number;
-  readonly disk: Disk;
+  readonly disk: SimDisk;
   /** Null before the first start. */
-  delivery: Delivery | null;
-  workers: Workers;
+  delivery: SimDelivery | null;
+  workers: SimWorkers;
   slowDiskUntilMs: number;
   slowDiskSyncMs: number;
   hasBundle: boolean;
@@ -109,11 +109,11 @@ export interface NodeGhost {
 export interface Sabotage {
   readonly config?: (config: NodeConfig, node: SimNode) => NodeConfig;
   /** Replaces an event that the node receives. Returning null drops the event. */
-  readonly event?: (event: NodeEvent, node: SimNode, world: World) => NodeEvent | null;
+  readonly event?: (event: NodeEvent, node: SimNode, world: SimWorld) => NodeEvent | null;
   /** Replaces the node's effects. */
-  readonly effects?: (effects: Effects, event: NodeEvent, node: SimNode, world: World) => Effects;
+  readonly effects?: (effects: Effects, event: NodeEvent, node: SimNode, world: SimWorld) => Effects;
   /** Replaces a replica's effects. */
-  readonly replica?: (effects: ReplicaEffects, world: World) => ReplicaEffects;
+  readonly replica?: (effects: ReplicaEffects, world: SimWorld) => ReplicaEffects;
   /** Replaces the summary of the final report. */
   readonly summary?: (summary: Summary) => Summary;
   /** Workers ignore the expiry of their grant. */
@@ -130,34 +130,34 @@ export interface ShardRun {
   endMs: number;
   isFinished: boolean;
   /** The interval ended because its worker died. */
-  isTornOff: boolean;
+  isLostWithWorker: boolean;
 }
 
-export interface World {
+export interface SimWorld {
   readonly spec: SimSpec;
   readonly core: Core;
-  readonly agenda: Agenda;
+  readonly eventQueue: EventQueue;
   readonly nodes: readonly SimNode[];
   readonly nodeById: ReadonlyMap<NodeId, SimNode>;
-  readonly network: Network;
+  readonly network: SimNetwork;
   readonly trace: Trace;
   readonly counts: Counts;
   readonly sabotage: Sabotage;
-  readonly chance: { readonly network: Chance; readonly disk: Chance; readonly workers: Chance; readonly nodes: Chance };
+  readonly random: { readonly network: SimRandom; readonly disk: SimRandom; readonly workers: SimRandom; readonly nodes: SimRandom };
   /** Delivers work to a node, immediately or after its sync or pause ends. The work is dropped if the node is not up. */
-  deliver: (node: SimNode, work: Work) => void;
+  deliver: (node: SimNode, work: SimWork) => void;
   /** Steps the core immediately. Only a job may call this, and only once, because a job holds one turn of the event loop. */
   step: (node: SimNode, event: NodeEvent) => void;
   checkers: Checkers;
   isHealed: boolean;
   /** The synthetic history (history.ts) and the window numbers that it occupies in each node's spool. */
-  history?: { readonly seconds: number; readonly ranges: ReadonlyMap<NodeId, Range> };
+  history?: { readonly seconds: number; readonly ranges: ReadonlyMap<NodeId, WindowRange> };
   /** Additional loss rate during a 'lossy' fault. */
   extraLoss: number;
   /** All entries that were sealed by their actual author, whether a node or an intruder. */
   readonly sealed: Set<Entry>;
   /** Counts of the commands that the operator actually sent. */
-  readonly orders: { stops: number; scales: number; aborts: number };
+  readonly commands: { stops: number; scales: number; aborts: number };
   /** All load that ran, by shard. */
   readonly runs: ShardRun[][];
 }
@@ -166,8 +166,8 @@ export interface World {
  * True for a joiner that only a deposed coordinator admitted and whose claims reached no surviving node. The swarm has
  * no record that it generated load.
  */
-export const isUnheardOf = (judge: SimNode, { id }: SimNode): boolean => {
-  const { chain, facts } = judge.state!;
+export const isUnknownToSwarm = (evaluator: SimNode, { id }: SimNode): boolean => {
+  const { chain, facts } = evaluator.state!;
   return !chain.roster.has(id) && ![...facts.claims.values()].some((authors) => authors.has(id));
 };
 

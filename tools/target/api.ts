@@ -3,23 +3,23 @@
 // with examples.
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { begin } from './counters.ts';
+import { countStart } from './counters.ts';
 import {
   addParticipant,
   createMeeting,
   findMeeting,
   listMeetings,
   loginTokenOf,
-  type Meeting,
-  type Refusal,
+  type MeetingError,
+  type TargetMeeting,
   userOfLoginToken,
 } from './meetings.ts';
-import { dismissParticipant, endMeeting, meetingUri, type Service } from './service.ts';
+import { dismissParticipant, endMeeting, meetingUri, type TargetService } from './service.ts';
 import { gateHook } from './traffic.ts';
 import { viewerToken } from './webcast/tokens.ts';
 import { webrtcRoutes } from './webrtc/routes.ts';
 
-const REFUSALS: Record<Refusal, { status: number; message: string }> = {
+const REJECTIONS: Record<MeetingError, { status: number; message: string }> = {
   unknown_meeting: { status: 404, message: 'there is no such meeting' },
   unknown_participant: { status: 404, message: 'there is no such participant in this meeting' },
   wrong_passcode: { status: 403, message: 'wrong passcode for this meeting' },
@@ -41,12 +41,12 @@ const PAGE_QUERY = object(
 /** Shorter passwords get 401, so that a scenario can also try a failing login. */
 const PASSWORD_LENGTH_MIN = 4;
 
-function refuse(reply: FastifyReply, refusal: Refusal): FastifyReply {
-  const { status, message } = REFUSALS[refusal];
+function reject(reply: FastifyReply, refusal: MeetingError): FastifyReply {
+  const { status, message } = REJECTIONS[refusal];
   return reply.code(status).send({ error: refusal, message });
 }
 
-function summaryOf(service: Service, meeting: Meeting) {
+function summaryOf(service: TargetService, meeting: TargetMeeting) {
   const connected = service.rooms.get(meeting.id)?.size ?? 0;
   return { id: meeting.id, title: meeting.title, participants: meeting.participants.size, connected };
 }
@@ -56,11 +56,11 @@ function roomUrlOf(request: FastifyRequest, meetingId: string): string {
   return `ws://${request.host}/rooms/${meetingId}`;
 }
 
-function addMeetingRoutes(scope: FastifyInstance, service: Service): void {
+function addMeetingRoutes(scope: FastifyInstance, service: TargetService): void {
   scope.post<{ Body: { title: string; passcode?: string } }>('/api/meetings', { schema: { body: MEETING_BODY } }, (request, reply) => {
     const created = createMeeting(service.meetings, service.options, request.body.title, request.body.passcode);
-    if (!created.ok) return refuse(reply, created.refusal);
-    begin(service.counters.meetings);
+    if (!created.ok) return reject(reply, created.refusal);
+    countStart(service.counters.meetings);
     const { id, title, passcode } = created.value;
     const joinUrl = `http://${request.host}/api/meetings/${id}/participants`;
     const sipUri = meetingUri(service, 'sip', id, request.hostname);
@@ -81,24 +81,24 @@ function addMeetingRoutes(scope: FastifyInstance, service: Service): void {
 
   scope.get<{ Params: { id: string } }>('/api/meetings/:id', (request, reply) => {
     const found = findMeeting(service.meetings, request.params.id);
-    return found.ok ? reply.send(summaryOf(service, found.value)) : refuse(reply, found.refusal);
+    return found.ok ? reply.send(summaryOf(service, found.value)) : reject(reply, found.refusal);
   });
 
   scope.delete<{ Params: { id: string } }>('/api/meetings/:id', (request, reply) => {
     const ended = endMeeting(service, request.params.id);
-    return ended.ok ? reply.code(204).send() : refuse(reply, ended.refusal);
+    return ended.ok ? reply.code(204).send() : reject(reply, ended.refusal);
   });
 }
 
-function addParticipantRoutes(scope: FastifyInstance, service: Service): void {
+function addParticipantRoutes(scope: FastifyInstance, service: TargetService): void {
   scope.post<{ Params: { id: string }; Body: { name: string; passcode: string } }>(
     '/api/meetings/:id/participants',
     { schema: { body: PARTICIPANT_BODY } },
     (request, reply) => {
       const { name, passcode } = request.body;
       const added = addParticipant(service.meetings, service.options, request.params.id, name, passcode);
-      if (!added.ok) return refuse(reply, added.refusal);
-      begin(service.counters.participants);
+      if (!added.ok) return reject(reply, added.refusal);
+      countStart(service.counters.participants);
       const { id: participantId, token } = added.value;
       return reply.code(201).send({ participantId, token, roomUrl: `${roomUrlOf(request, request.params.id)}?token=${token}` });
     },
@@ -106,11 +106,11 @@ function addParticipantRoutes(scope: FastifyInstance, service: Service): void {
 
   scope.delete<{ Params: { id: string; participantId: string } }>('/api/meetings/:id/participants/:participantId', (request, reply) => {
     const removed = dismissParticipant(service, request.params.id, request.params.participantId);
-    return removed.ok ? reply.code(204).send() : refuse(reply, removed.refusal);
+    return removed.ok ? reply.code(204).send() : reject(reply, removed.refusal);
   });
 }
 
-function addLoginRoutes(scope: FastifyInstance, service: Service): void {
+function addLoginRoutes(scope: FastifyInstance, service: TargetService): void {
   scope.post<{ Body: { user: string; password: string } }>('/api/login', { schema: { body: LOGIN_BODY } }, (request, reply) => {
     const { user, password } = request.body;
     if (password.length < PASSWORD_LENGTH_MIN) return reply.code(401).send({ error: 'wrong_password', message: 'wrong password' });
@@ -129,7 +129,7 @@ function addLoginRoutes(scope: FastifyInstance, service: Service): void {
 const POLL_BODY = object({ question: text(1, 500), choices: { type: 'array', items: text(1, 200), minItems: 1, maxItems: 20 } }, []);
 
 /** Any ID is valid. A webcast starts with its first viewer. */
-function addWebcastRoutes(scope: FastifyInstance, service: Service): void {
+function addWebcastRoutes(scope: FastifyInstance, service: TargetService): void {
   scope.post<{ Params: { id: string } }>('/api/webcasts/:id/viewers', (request, reply) => {
     const viewerId = service.nextViewer();
     const token = viewerToken(service.options.seed, viewerId);
@@ -148,7 +148,7 @@ function addWebcastRoutes(scope: FastifyInstance, service: Service): void {
     (request, reply) => {
       const webcast = service.webcasts?.find(request.params.id);
       if (webcast === undefined) return reply.code(409).send({ error: 'no_viewers', message: 'this webcast has no viewers' });
-      return reply.code(201).send({ poll: webcast.ask(request.body ?? {}), viewers: webcast.viewers.size });
+      return reply.code(201).send({ poll: webcast.startPoll(request.body ?? {}), viewers: webcast.viewers.size });
     },
   );
 }
@@ -165,7 +165,7 @@ function addFrontPage(scope: FastifyInstance): void {
 }
 
 /** Registers all load routes behind the gate. Unknown paths also count as load, as `other`, and get 404. */
-export async function loadRoutes(scope: FastifyInstance, { service }: { service: Service }): Promise<void> {
+export async function loadRoutes(scope: FastifyInstance, { service }: { service: TargetService }): Promise<void> {
   scope.addHook('onRequest', gateHook(service));
   scope.setNotFoundHandler((_request, reply) => reply.code(404).send({ error: 'not_found', message: 'there is no such route' }));
   addFrontPage(scope);

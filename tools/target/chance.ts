@@ -3,7 +3,7 @@
 // code is deliberately independent of the load generator's, so that one bug cannot cancel out in both.
 
 /** Each purpose has its own stream, so that an extra draw for one does not shift the others. */
-export const STREAMS = {
+export const RANDOM_STREAMS = {
   fate: 1,
   jitter: 2,
   passcode: 3,
@@ -20,7 +20,7 @@ export const STREAMS = {
   h323Fate: 14,
   h323Stack: 15,
 } as const;
-export type Stream = (typeof STREAMS)[keyof typeof STREAMS];
+export type RandomStream = (typeof RANDOM_STREAMS)[keyof typeof RANDOM_STREAMS];
 
 /** The 32-bit finalizer of MurmurHash3 (Appleby), in which every input bit affects every output bit. */
 function mix(input: number): number {
@@ -31,11 +31,11 @@ function mix(input: number): number {
 }
 
 /** Returns 32 pseudo-random bits for draw `index` of `stream`. */
-export function bitsAt(seed: number, stream: Stream, index: number): number {
+export function bitsAt(seed: number, stream: RandomStream, index: number): number {
   return mix(mix(mix(seed + 0x9e3779b9) + stream) + Math.imul(index, 0x9e3779b1));
 }
 
 /** Returns a number in [0, 1) for draw `index` of `stream`. */
-export function drawAt(seed: number, stream: Stream, index: number): number {
+export function drawAt(seed: number, stream: RandomStream, index: number): number {
   return bitsAt(seed, stream, index) / 2 ** 32;
 }

@@ -1,7 +1,7 @@
 // The target's clock and timers, in monotonic milliseconds since the process started. Only live streams use wall-clock
 // time, which is derived from the start time and ignores later clock adjustments.
 
-export interface Clock {
+export interface TargetClock {
   nowMs(): number;
   /** The wall-clock time at which `nowMs` was 0. */
   readonly epochMs: number;
@@ -13,10 +13,10 @@ export interface Clock {
   /** Runs `action` every `periodMs` until the returned function is called; does not keep the process alive. */
   every(periodMs: number, action: () => void): () => void;
   /** Resolves to true if `work` settles within `limitMs`. */
-  within(boundMs: number, work: Promise<unknown>): Promise<boolean>;
+  within(limitMs: number, work: Promise<unknown>): Promise<boolean>;
 }
 
-export const systemClock: Clock = {
+export const systemClock: TargetClock = {
   nowMs: () => performance.now(),
   epochMs: performance.timeOrigin,
   after(delayMs, action) {
@@ -32,9 +32,9 @@ export const systemClock: Clock = {
     timer.unref();
     return () => clearInterval(timer);
   },
-  within(boundMs, work) {
+  within(limitMs, work) {
     return new Promise((resolve) => {
-      const timer = setTimeout(() => resolve(false), boundMs);
+      const timer = setTimeout(() => resolve(false), limitMs);
       void work.finally(() => {
         clearTimeout(timer);
         resolve(true);
@@ -46,11 +46,11 @@ export const systemClock: Clock = {
 const POLL_MS = 10;
 
 /** Resolves when `isDone` returns true, or after `limitMs`. */
-export async function drain(clock: Clock, boundMs: number, isDone: () => boolean): Promise<void> {
+export async function drain(clock: TargetClock, limitMs: number, isDone: () => boolean): Promise<void> {
   const done = Promise.withResolvers<void>();
   const stopPolling = clock.every(POLL_MS, () => {
     if (isDone()) done.resolve();
   });
-  await clock.within(boundMs, done.promise);
+  await clock.within(limitMs, done.promise);
   stopPolling();
 }

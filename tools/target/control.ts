@@ -5,17 +5,17 @@
 import type { FastifyInstance } from 'fastify';
 import { statsOf, type TargetStats } from './counters.ts';
 import { checkSettings } from './options.ts';
-import type { Service } from './service.ts';
+import type { TargetService } from './service.ts';
 
 export function isLoopback(address: string | undefined): boolean {
   return address !== undefined && (address === '::1' || /^(::ffff:)?127\.\d+\.\d+\.\d+$/.test(address));
 }
 
-export function targetStats(service: Service): TargetStats {
+export function targetStats(service: TargetService): TargetStats {
   return statsOf(service.counters, service.clock.nowMs() - service.startedAtMs);
 }
 
-export async function controlRoutes(scope: FastifyInstance, { service }: { service: Service }): Promise<void> {
+export async function controlRoutes(scope: FastifyInstance, { service }: { service: TargetService }): Promise<void> {
   scope.addHook('onRequest', (_request, _reply, proceed) => {
     service.counters.controlRequests += 1;
     proceed();

@@ -3,7 +3,7 @@
 // as `other`.
 
 /** The current, peak and total number of something that begins and ends. */
-export interface Tally {
+export interface ActivityCounter {
   active: number;
   peak: number;
   total: number;
@@ -19,7 +19,7 @@ export interface CallStats {
    * `participant` (deleted), `dropped` (sipDropAfterMs), `wrong-pin`, `no-pin`, `full`, `no-ack`, `expired` (session
    * timer), `stopped` and others.
    */
-  calls: Tally & { answered: number; cancelled: number; rejected: Table; ended: Table };
+  calls: ActivityCounter & { answered: number; cancelled: number; rejected: Table; ended: Table };
   digits: { event: number };
   rtp: { in: number; out: number; rtcpIn: number; rtcpOut: number; rejected: Table };
   injected: { reject: number; silent: number; drop: number; rtpLoss: number; rtpDuplicate: number; rtpReorder: number };
@@ -27,7 +27,7 @@ export interface CallStats {
 
 export interface SipStats extends CallStats {
   /** Registered contacts. */
-  bindings: Tally;
+  bindings: ActivityCounter;
   /** New requests by method. */
   requests: Table;
   /** Retransmitted requests, which got the previous response again. */
@@ -66,12 +66,12 @@ export interface HlsStats {
   /** Responses that the viewer abandoned or the target truncated. */
   aborted: number;
   /** Blocking requests that wait for a playlist update or a part. */
-  held: Tally;
+  held: ActivityCounter;
   injected: { stalled: number; missing: number; late: number; short: number };
 }
 
 export interface WebcastStats {
-  viewers: Tally & { slowDropped: number; silentDropped: number; closedForErrors: number };
+  viewers: ActivityCounter & { slowDropped: number; silentDropped: number; closedForErrors: number };
   /** Messages from viewers. `refused` counts invalid messages and chat over the rate limit. */
   in: { chat: number; answers: number; pings: number; refused: number };
   /** Broadcast messages. `out` counts their deliveries. */
@@ -84,7 +84,7 @@ export interface WebrtcStats {
    * Peer connections. `ended` counts them by reason: `left`, `stopped`, `refused`, `no-answer`, `no-socket`, or the
    * cause of a link failure.
    */
-  connections: Tally & { secured: number; ended: Table };
+  connections: ActivityCounter & { secured: number; ended: Table };
   /** Paths selected by ICE: one per connection and one per restart. */
   paths: number;
   rtp: { in: number; out: number; rejected: Table };
@@ -96,10 +96,10 @@ export interface WebrtcStats {
 
 export interface TargetStats {
   uptimeMs: number;
-  meetings: Tally;
-  participants: Tally;
-  sockets: Tally & { slowDropped: number; silentDropped: number; replaced: number; closedForErrors: number };
-  requests: Tally & {
+  meetings: ActivityCounter;
+  participants: ActivityCounter;
+  sockets: ActivityCounter & { slowDropped: number; silentDropped: number; replaced: number; closedForErrors: number };
+  requests: ActivityCounter & {
     perSecondPeak: number;
     /** Requests by route and by HTTP status, or `hung`, `reset` or `aborted` if no status was sent. The sum is total - active. */
     byRoute: Record<string, Record<string, number>>;
@@ -127,18 +127,18 @@ export interface TargetStats {
   refused: { connections: number; requests: number };
 }
 
-export interface Counters extends Omit<TargetStats, 'uptimeMs'> {
+export interface TargetCounters extends Omit<TargetStats, 'uptimeMs'> {
   /** The current second and its request count, for perSecondPeak. */
   second: { index: number; requests: number };
 }
 
-function createTally(): Tally {
+function createActivityCounter(): ActivityCounter {
   return { active: 0, peak: 0, total: 0 };
 }
 
 function createCallStats(): Omit<CallStats, 'digits'> {
   return {
-    calls: { ...createTally(), answered: 0, cancelled: 0, rejected: {}, ended: {} },
+    calls: { ...createActivityCounter(), answered: 0, cancelled: 0, rejected: {}, ended: {} },
     rtp: { in: 0, out: 0, rtcpIn: 0, rtcpOut: 0, rejected: {} },
     injected: { reject: 0, silent: 0, drop: 0, rtpLoss: 0, rtpDuplicate: 0, rtpReorder: 0 },
   };
@@ -148,7 +148,7 @@ function createSipStats(): SipStats {
   const shared = createCallStats();
   return {
     ...shared,
-    bindings: createTally(),
+    bindings: createActivityCounter(),
     requests: {},
     retransmissions: 0,
     strayResponses: 0,
@@ -161,12 +161,12 @@ function createSipStats(): SipStats {
   };
 }
 
-export function createCounters(): Counters {
+export function createCounters(): TargetCounters {
   return {
-    meetings: createTally(),
-    participants: createTally(),
-    sockets: { ...createTally(), slowDropped: 0, silentDropped: 0, replaced: 0, closedForErrors: 0 },
-    requests: { ...createTally(), perSecondPeak: 0, byRoute: {} },
+    meetings: createActivityCounter(),
+    participants: createActivityCounter(),
+    sockets: { ...createActivityCounter(), slowDropped: 0, silentDropped: 0, replaced: 0, closedForErrors: 0 },
+    requests: { ...createActivityCounter(), perSecondPeak: 0, byRoute: {} },
     controlRequests: 0,
     messages: { in: 0, out: 0, pings: 0, presenceOut: 0, presenceSuppressed: 0, refused: 0, bytesIn: 0, bytesOut: 0 },
     injected: { error: 0, hang: 0, reset: 0, garbage: 0, overCapacity: 0, messageDrop: 0 },
@@ -177,17 +177,17 @@ export function createCounters(): Counters {
       bytesOut: {},
       refused: {},
       aborted: 0,
-      held: createTally(),
+      held: createActivityCounter(),
       injected: { stalled: 0, missing: 0, late: 0, short: 0 },
     },
     webcasts: {
-      viewers: { ...createTally(), slowDropped: 0, silentDropped: 0, closedForErrors: 0 },
+      viewers: { ...createActivityCounter(), slowDropped: 0, silentDropped: 0, closedForErrors: 0 },
       in: { chat: 0, answers: 0, pings: 0, refused: 0 },
       broadcasts: 0,
       out: 0,
     },
     webrtc: {
-      connections: { ...createTally(), secured: 0, ended: {} },
+      connections: { ...createActivityCounter(), secured: 0, ended: {} },
       paths: 0,
       rtp: { in: 0, out: 0, rejected: {} },
       nacks: { in: 0, out: 0 },
@@ -199,36 +199,36 @@ export function createCounters(): Counters {
   };
 }
 
-export function begin(tally: Tally): void {
+export function countStart(tally: ActivityCounter): void {
   tally.active += 1;
   tally.total += 1;
   if (tally.active > tally.peak) tally.peak = tally.active;
 }
 
-export function end(tally: Tally, count = 1): void {
+export function countEnd(tally: ActivityCounter, count = 1): void {
   tally.active -= count;
 }
 
 /** Increments the count of `key`, which must come from a bounded set. */
-export function tick(table: Table, key: string | number, count = 1): void {
+export function incrementCount(table: Table, key: string | number, count = 1): void {
   table[key] = (table[key] ?? 0) + count;
 }
 
-export function beginRequest(counters: Counters, nowMs: number): void {
-  begin(counters.requests);
+export function beginRequest(counters: TargetCounters, nowMs: number): void {
+  countStart(counters.requests);
   const index = Math.floor(nowMs / 1000);
   if (counters.second.index !== index) counters.second = { index, requests: 0 };
   counters.second.requests += 1;
   if (counters.second.requests > counters.requests.perSecondPeak) counters.requests.perSecondPeak = counters.second.requests;
 }
 
-export function endRequest(counters: Counters, route: string, outcome: string): void {
-  end(counters.requests);
+export function endRequest(counters: TargetCounters, route: string, outcome: string): void {
+  countEnd(counters.requests);
   counters.requests.byRoute[route] ??= {};
-  tick(counters.requests.byRoute[route], outcome);
+  incrementCount(counters.requests.byRoute[route], outcome);
 }
 
-export function statsOf(counters: Counters, uptimeMs: number): TargetStats {
-  const { second: _second, ...figures } = counters;
-  return structuredClone({ uptimeMs: Math.round(uptimeMs), ...figures });
+export function statsOf(counters: TargetCounters, uptimeMs: number): TargetStats {
+  const { second: _second, ...stats } = counters;
+  return structuredClone({ uptimeMs: Math.round(uptimeMs), ...stats });
 }

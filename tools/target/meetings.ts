@@ -2,53 +2,53 @@
 // status codes. IDs are sequential, and passcodes and tokens derive from the seed, so runs are repeatable. Tokens are
 // therefore predictable, which is acceptable only in a test target.
 
-import { bitsAt, STREAMS } from './chance.ts';
+import { bitsAt, RANDOM_STREAMS } from './chance.ts';
 import type { TargetOptions } from './options.ts';
 
-export interface Participant {
+export interface TargetParticipant {
   id: string;
   name: string;
   token: string;
 }
 
-export interface Meeting {
+export interface TargetMeeting {
   id: string;
   title: string;
   passcode: string;
-  participants: Map<string, Participant>;
+  participants: Map<string, TargetParticipant>;
 }
 
-export interface Meetings {
-  byId: Map<string, Meeting>;
+export interface MeetingStore {
+  byId: Map<string, TargetMeeting>;
   participantsTotal: number;
   meetingsCreated: number;
   participantsCreated: number;
 }
 
-export type Refusal = 'unknown_meeting' | 'unknown_participant' | 'wrong_passcode' | 'too_many_meetings' | 'too_many_participants';
-export type Result<Value> = { ok: true; value: Value } | { ok: false; refusal: Refusal };
+export type MeetingError = 'unknown_meeting' | 'unknown_participant' | 'wrong_passcode' | 'too_many_meetings' | 'too_many_participants';
+export type MeetingResult<Value> = { ok: true; value: Value } | { ok: false; refusal: MeetingError };
 
 /** Nine digits, like common meeting IDs, so that they are not mistaken for counts. */
 const FIRST_MEETING_ID = 100_000_000;
 
-export function createMeetings(): Meetings {
+export function createMeetingStore(): MeetingStore {
   return { byId: new Map(), participantsTotal: 0, meetingsCreated: 0, participantsCreated: 0 };
 }
 
 /** Six digits without a leading zero, so that the passcode survives as an unquoted JSON number. */
 function passcodeAt(seed: number, index: number): string {
-  return String(100_000 + (bitsAt(seed, STREAMS.passcode, index) % 900_000));
+  return String(100_000 + (bitsAt(seed, RANDOM_STREAMS.passcode, index) % 900_000));
 }
 
 function hexAt(seed: number, index: number): string {
-  return bitsAt(seed, STREAMS.token, index).toString(16).padStart(8, '0');
+  return bitsAt(seed, RANDOM_STREAMS.token, index).toString(16).padStart(8, '0');
 }
 
-export function createMeeting(state: Meetings, options: TargetOptions, title: string, passcode?: string): Result<Meeting> {
+export function createMeeting(state: MeetingStore, options: TargetOptions, title: string, passcode?: string): MeetingResult<TargetMeeting> {
   if (state.byId.size >= options.meetingsMax) return { ok: false, refusal: 'too_many_meetings' };
   const index = state.meetingsCreated;
   state.meetingsCreated += 1;
-  const meeting: Meeting = {
+  const meeting: TargetMeeting = {
     id: String(FIRST_MEETING_ID + index),
     title,
     passcode: passcode ?? passcodeAt(options.seed, index),
@@ -58,16 +58,16 @@ export function createMeeting(state: Meetings, options: TargetOptions, title: st
   return { ok: true, value: meeting };
 }
 
-export function findMeeting(state: Meetings, meetingId: string): Result<Meeting> {
+export function findMeeting(state: MeetingStore, meetingId: string): MeetingResult<TargetMeeting> {
   const meeting = state.byId.get(meetingId);
   return meeting === undefined ? { ok: false, refusal: 'unknown_meeting' } : { ok: true, value: meeting };
 }
 
-export function listMeetings(state: Meetings, offset: number, limit: number): Meeting[] {
+export function listMeetings(state: MeetingStore, offset: number, limit: number): TargetMeeting[] {
   return state.byId.values().drop(offset).take(limit).toArray();
 }
 
-export function deleteMeeting(state: Meetings, meetingId: string): Result<Meeting> {
+export function deleteMeeting(state: MeetingStore, meetingId: string): MeetingResult<TargetMeeting> {
   const found = findMeeting(state, meetingId);
   if (!found.ok) return found;
   state.byId.delete(meetingId);
@@ -76,12 +76,12 @@ export function deleteMeeting(state: Meetings, meetingId: string): Result<Meetin
 }
 
 export function addParticipant(
-  state: Meetings,
+  state: MeetingStore,
   options: TargetOptions,
   meetingId: string,
   name: string,
   passcode: string,
-): Result<Participant> {
+): MeetingResult<TargetParticipant> {
   const found = findMeeting(state, meetingId);
   if (!found.ok) return found;
   if (found.value.passcode !== passcode) return { ok: false, refusal: 'wrong_passcode' };
@@ -89,13 +89,13 @@ export function addParticipant(
   if (full) return { ok: false, refusal: 'too_many_participants' };
   state.participantsCreated += 1;
   const id = `p${state.participantsCreated}`;
-  const participant: Participant = { id, name, token: `${id}.${hexAt(options.seed, state.participantsCreated)}` };
+  const participant: TargetParticipant = { id, name, token: `${id}.${hexAt(options.seed, state.participantsCreated)}` };
   found.value.participants.set(id, participant);
   state.participantsTotal += 1;
   return { ok: true, value: participant };
 }
 
-export function removeParticipant(state: Meetings, meetingId: string, participantId: string): Result<Participant> {
+export function removeParticipant(state: MeetingStore, meetingId: string, participantId: string): MeetingResult<TargetParticipant> {
   const found = findMeeting(state, meetingId);
   if (!found.ok) return found;
   const participant = found.value.participants.get(participantId);
@@ -106,7 +106,7 @@ export function removeParticipant(state: Meetings, meetingId: string, participan
 }
 
 /** Returns the participant that a token admits to this meeting, if any. The token starts with the participant's ID. */
-export function participantOfToken(meeting: Meeting, token: string | null): Participant | undefined {
+export function participantOfToken(meeting: TargetMeeting, token: string | null): TargetParticipant | undefined {
   if (token === null) return undefined;
   const participant = meeting.participants.get(token.slice(0, Math.max(0, token.indexOf('.'))));
   return participant?.token === token ? participant : undefined;

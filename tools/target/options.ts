@@ -29,7 +29,7 @@ interface TextField extends FieldBase {
 type AnyField = NumberField | ChoiceField | TextField;
 
 // biome-ignore format: a table reads by rows
-export const FIELDS = [
+export const TARGET_FIELDS = [
   { key: 'host', flag: 'host', initial: '127.0.0.1', charactersMax: 255, about: 'address to listen on' },
   { key: 'port', flag: 'port', initial: 0, min: 0, max: 65535, integer: true, about: 'TCP port; 0 selects a free port' },
   { key: 'seed', flag: 'seed', initial: 1, min: 0, max: 2 ** 32 - 1, integer: true, about: 'random seed' },
@@ -101,7 +101,7 @@ export const FIELDS = [
   { key: 'webcastChatRps', flag: 'webcast-chat-rps', initial: 10, min: 0, max: 10_000, setting: true, about: 'maximum number of chat messages per second broadcast to all viewers' },
 ] as const satisfies readonly AnyField[];
 
-type Field = (typeof FIELDS)[number];
+type Field = (typeof TARGET_FIELDS)[number];
 type SettingKey = Extract<Field, { setting: true }>['key'];
 type ValueOf<Entry> = Entry extends { choices: readonly (infer Choice)[] }
   ? Choice
@@ -112,26 +112,26 @@ type ValueOf<Entry> = Entry extends { choices: readonly (infer Choice)[] }
       : number;
 
 export type TargetOptions = { [Entry in Field as Entry['key']]: ValueOf<Entry> };
-export type Settings = Pick<TargetOptions, SettingKey>;
+export type TargetSettings = Pick<TargetOptions, SettingKey>;
 
 export type Checked<Value> = { ok: true; value: Value } | { ok: false; errors: string[] };
 
 export const DEFAULT_OPTIONS = Object.freeze(
-  Object.fromEntries(FIELDS.map((field) => [field.key, field.initial])),
+  Object.fromEntries(TARGET_FIELDS.map((field) => [field.key, field.initial])),
 ) as Readonly<TargetOptions>;
 
 /** Rates that share one random draw. Each set must sum to at most 1. */
-const SHARES: readonly (readonly Extract<SettingKey, `${string}Rate`>[])[] = [
+const EXCLUSIVE_RATES: readonly (readonly Extract<SettingKey, `${string}Rate`>[])[] = [
   ['errorRate', 'hangRate', 'resetRate', 'garbageRate'],
   ['sipRejectRate', 'sipSilentRate'],
   ['hlsMissingRate', 'hlsLateRate', 'hlsShortRate'],
   ['rtpLossRate', 'rtpDuplicateRate', 'rtpReorderRate'],
 ];
 
-const SETTING_KEYS = FIELDS.filter((field) => 'setting' in field).map((field) => field.key) as SettingKey[];
+const SETTING_KEYS = TARGET_FIELDS.filter((field) => 'setting' in field).map((field) => field.key) as SettingKey[];
 
-export function settingsOf(options: TargetOptions): Settings {
-  return Object.fromEntries(SETTING_KEYS.map((key) => [key, options[key]])) as Settings;
+export function settingsOf(options: TargetOptions): TargetSettings {
+  return Object.fromEntries(SETTING_KEYS.map((key) => [key, options[key]])) as TargetSettings;
 }
 
 function errorOf(field: AnyField, value: unknown): string | undefined {
@@ -153,12 +153,12 @@ function errorOf(field: AnyField, value: unknown): string | undefined {
 function check(current: object, patch: object, keys: readonly string[]): string[] {
   const errors: string[] = [];
   for (const [key, value] of Object.entries(patch)) {
-    const field = FIELDS.find((candidate) => candidate.key === key);
+    const field = TARGET_FIELDS.find((candidate) => candidate.key === key);
     if (!keys.includes(key)) errors.push(`${key}: unknown option; expected one of ${keys.join(', ')}`);
     else if (field !== undefined) errors.push(...[errorOf(field, value)].filter((error) => error !== undefined));
   }
-  const merged = { ...current, ...patch } as Settings;
-  for (const rates of SHARES) {
+  const merged = { ...current, ...patch } as TargetSettings;
+  for (const rates of EXCLUSIVE_RATES) {
     const sum = rates.reduce((total, key) => total + merged[key], 0);
     if (sum > 1 + 1e-9) errors.push(`${rates.join(' + ')}: expected at most 1, got ${sum}`);
   }
@@ -167,14 +167,14 @@ function check(current: object, patch: object, keys: readonly string[]): string[
 
 /** Merges options with the defaults, or returns all errors. */
 export function checkOptions(options: Partial<TargetOptions>): Checked<TargetOptions> {
-  const known = FIELDS.map((field) => field.key);
+  const known = TARGET_FIELDS.map((field) => field.key);
   const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
   const errors = check(DEFAULT_OPTIONS, given, known);
   return errors.length > 0 ? { ok: false, errors } : { ok: true, value: { ...DEFAULT_OPTIONS, ...given } };
 }
 
 /** Applies a patch to the settings atomically, or returns all errors. */
-export function checkSettings(current: Settings, patch: unknown): Checked<Settings> {
+export function checkSettings(current: TargetSettings, patch: unknown): Checked<TargetSettings> {
   if (typeof patch !== 'object' || patch === null || Array.isArray(patch)) return { ok: false, errors: ['expected a JSON object'] };
   const errors = check(current, patch, SETTING_KEYS);
   return errors.length > 0 ? { ok: false, errors } : { ok: true, value: { ...current, ...patch } };

@@ -3,10 +3,10 @@
 // invalid messages. upgrade.ts handles admission.
 
 import { WebSocket } from 'ws';
-import { drawAt, STREAMS } from './chance.ts';
-import { begin, end } from './counters.ts';
+import { drawAt, RANDOM_STREAMS } from './chance.ts';
+import { countEnd, countStart } from './counters.ts';
 import { CLOSE_CODES, parseClientMessage, type ServerMessage } from './room-protocol.ts';
-import type { Service } from './service.ts';
+import type { TargetService } from './service.ts';
 
 interface Member {
   participantId: string;
@@ -30,7 +30,7 @@ function encode(message: ServerMessage): Buffer {
 }
 
 /** Returns true if the bytes were passed to the socket. */
-function send(service: Service, member: Member, bytes: Buffer): boolean {
+function send(service: TargetService, member: Member, bytes: Buffer): boolean {
   if (member.socket.readyState !== WebSocket.OPEN) return false;
   if (member.socket.bufferedAmount > service.options.bufferedBytesMax) {
     service.counters.sockets.slowDropped += 1;
@@ -42,7 +42,7 @@ function send(service: Service, member: Member, bytes: Buffer): boolean {
   return true;
 }
 
-function announce(service: Service, meetingId: string, type: 'joined' | 'left' | 'muted' | 'unmuted', participantId: string): void {
+function announce(service: TargetService, meetingId: string, type: 'joined' | 'left' | 'muted' | 'unmuted', participantId: string): void {
   const room = service.rooms.get(meetingId);
   if (room === undefined) return;
   if (room.size > service.options.presenceMembersMax) {
@@ -56,9 +56,10 @@ function announce(service: Service, meetingId: string, type: 'joined' | 'left' |
   }
 }
 
-function deliver(service: Service, from: Member, message: ServerMessage): void {
+function deliver(service: TargetService, from: Member, message: ServerMessage): void {
   service.counters.messages.in += 1;
-  const isDropped = drawAt(service.options.seed, STREAMS.messageDrop, service.counters.messages.in) < service.settings.messageDropRate;
+  const isDropped =
+    drawAt(service.options.seed, RANDOM_STREAMS.messageDrop, service.counters.messages.in) < service.settings.messageDropRate;
   if (isDropped) {
     service.counters.injected.messageDrop += 1;
     return;
@@ -71,7 +72,7 @@ function deliver(service: Service, from: Member, message: ServerMessage): void {
   });
 }
 
-function refuse(service: Service, member: Member, reason: string): void {
+function reject(service: TargetService, member: Member, reason: string): void {
   service.counters.messages.refused += 1;
   member.refusedMessages += 1;
   send(service, member, encode({ type: 'error', reason }));
@@ -80,7 +81,7 @@ function refuse(service: Service, member: Member, reason: string): void {
   member.socket.close(CLOSE_CODES.tooManyErrors, 'too many refused messages');
 }
 
-function receive(service: Service, member: Member, raw: Buffer, isBinary: boolean): void {
+function receive(service: TargetService, member: Member, raw: Buffer, isBinary: boolean): void {
   member.heardSinceHeartbeat = true;
   service.counters.messages.bytesIn += raw.length;
   const message = parseClientMessage(raw, isBinary, service.options.messageBytesMax);
@@ -97,13 +98,13 @@ function receive(service: Service, member: Member, raw: Buffer, isBinary: boolea
       announce(service, member.meetingId, `${message.type}d`, member.participantId);
       break;
     case 'invalid':
-      refuse(service, member, message.reason);
+      reject(service, member, message.reason);
       break;
   }
 }
 
 /** Removes the member unless a newer socket has replaced it. */
-function forget(service: Service, member: Member): void {
+function removeMember(service: TargetService, member: Member): void {
   const room = service.rooms.get(member.meetingId);
   if (room?.get(member.participantId) !== member) return;
   room.delete(member.participantId);
@@ -112,13 +113,13 @@ function forget(service: Service, member: Member): void {
 }
 
 /** Adds an accepted socket to its room. A participant's second socket replaces the first, which is how clients reconnect. */
-export function joinRoom(service: Service, meetingId: string, participantId: string, socket: WebSocket): void {
+export function joinRoom(service: TargetService, meetingId: string, participantId: string, socket: WebSocket): void {
   const member: Member = { participantId, meetingId, socket, refusedMessages: 0, heardSinceHeartbeat: true };
   const room = service.rooms.get(meetingId) ?? new Map<string, Member>();
   service.rooms.set(meetingId, room);
   const previous = room.get(participantId);
   room.set(participantId, member);
-  begin(service.counters.sockets);
+  countStart(service.counters.sockets);
   socket.on('message', (raw: Buffer, isBinary: boolean) => receive(service, member, raw, isBinary));
   socket.on('pong', () => {
     member.heardSinceHeartbeat = true;
@@ -126,8 +127,8 @@ export function joinRoom(service: Service, meetingId: string, participantId: str
   // ws emits protocol errors and resets here and then closes. The `close` handler updates the counters.
   socket.on('error', () => {});
   socket.on('close', () => {
-    end(service.counters.sockets);
-    forget(service, member);
+    countEnd(service.counters.sockets);
+    removeMember(service, member);
   });
   send(service, member, encode({ type: 'welcome', participantId, participants: room.size }));
   if (previous === undefined) announce(service, meetingId, 'joined', participantId);
@@ -137,14 +138,14 @@ export function joinRoom(service: Service, meetingId: string, participantId: str
   }
 }
 
-export function leaveRoom(service: Service, meetingId: string, participantId: string): void {
+export function leaveRoom(service: TargetService, meetingId: string, participantId: string): void {
   const member = service.rooms.get(meetingId)?.get(participantId);
   if (member === undefined) return;
-  forget(service, member);
+  removeMember(service, member);
   member.socket.close(CLOSE_CODES.ended, 'participant removed');
 }
 
-export function endRoom(service: Service, meetingId: string): void {
+export function endRoom(service: TargetService, meetingId: string): void {
   const bytes = encode({ type: 'ended' });
   const members = service.rooms.get(meetingId)?.values() ?? [];
   service.rooms.delete(meetingId);
@@ -155,7 +156,7 @@ export function endRoom(service: Service, meetingId: string): void {
 }
 
 /** Called on every heartbeat: drops sockets that did not respond to the last ping, and pings the others. */
-export function sweepRooms(service: Service): void {
+export function sweepRooms(service: TargetService): void {
   for (const member of service.rooms.values().flatMap((room) => room.values())) {
     if (!member.heardSinceHeartbeat) {
       service.counters.sockets.silentDropped += 1;

@@ -4,11 +4,11 @@
 
 import { once } from 'node:events';
 import { connect, createServer, type Server } from 'node:net';
-import type { Service } from './service.ts';
+import type { TargetService } from './service.ts';
 
-const BEAT_MS = 250;
+const HEARTBEAT_MS = 250;
 /** Number of unanswered heartbeats that end the session or the connection attempt. */
-const BEATS_MISSED_MAX = 6;
+const HEARTBEATS_MISSED_MAX = 6;
 
 export async function serveStore(host: string, port: number): Promise<Server> {
   const server = createServer((socket) => socket.on('data', () => socket.write('+PONG\r\n')).on('error', () => socket.destroy()));
@@ -17,9 +17,9 @@ export async function serveStore(host: string, port: number): Promise<Server> {
 }
 
 /** Keeps `service.isStoreGone` up to date until the returned function is called. */
-export function holdStoreSession(service: Service, host: string, port: number): () => void {
+export function holdStoreSession(service: TargetService, host: string, port: number): () => void {
   let missedCount = 0;
-  const onAnswer = (): void => {
+  const onResponse = (): void => {
     missedCount = 0;
     service.isStoreGone = false;
   };
@@ -28,12 +28,12 @@ export function holdStoreSession(service: Service, host: string, port: number): 
     service.isStoreGone = true;
     // An error destroys the socket, which the next heartbeat detects.
     return connect(port, host)
-      .on('data', onAnswer)
+      .on('data', onResponse)
       .on('error', () => {});
   };
   let socket = dial();
-  const stopBeating = service.clock.every(BEAT_MS, () => {
-    if (socket.destroyed || missedCount === BEATS_MISSED_MAX) {
+  const stopHeartbeat = service.clock.every(HEARTBEAT_MS, () => {
+    if (socket.destroyed || missedCount === HEARTBEATS_MISSED_MAX) {
       socket.destroy();
       socket = dial();
     }
@@ -41,7 +41,7 @@ export function holdStoreSession(service: Service, host: string, port: number): 
     socket.write('PING\r\n');
   });
   return () => {
-    stopBeating();
+    stopHeartbeat();
     socket.destroy();
   };
 }

@@ -7,16 +7,16 @@ import type { Server } from 'node:http';
 import fastify, { type FastifyError, type FastifyInstance } from 'fastify';
 import { loadRoutes } from './api.ts';
 import { type CallServer, startDialIn } from './calls/dial-in.ts';
-import { type Clock, systemClock } from './clock.ts';
+import { systemClock, type TargetClock } from './clock.ts';
 import { controlRoutes, targetStats } from './control.ts';
 import type { TargetStats } from './counters.ts';
-import { openStreams, type Streams } from './hls/streams.ts';
+import { type HlsStreams, openStreams } from './hls/streams.ts';
 import { checkOptions, type TargetOptions } from './options.ts';
 import { CLOSE_CODES } from './room-protocol.ts';
 import { sweepRooms } from './rooms.ts';
-import { createService, type Service } from './service.ts';
+import { createTargetService, type TargetService } from './service.ts';
 import { holdStoreSession } from './store.ts';
-import { type Door, openDoor } from './upgrade.ts';
+import { attachUpgradeHandler, type UpgradeHandler } from './upgrade.ts';
 import { Webcasts } from './webcast/webcasts.ts';
 import { stopWebrtc } from './webrtc/routes.ts';
 
@@ -48,7 +48,7 @@ const BACKLOG = 4096;
 const IDLE_SWEEP_MS = 20;
 
 /** Builds the HTTP server without listening, so that tests can inject requests. */
-export function buildHttp(service: Service): FastifyInstance {
+export function buildHttp(service: TargetService): FastifyInstance {
   const http = fastify({ logger: false, bodyLimit: BODY_BYTES_MAX, routerOptions: { ignoreTrailingSlash: true } });
   http.setErrorHandler((error: FastifyError, _request, reply) => {
     const status = error.statusCode ?? 500;
@@ -59,46 +59,46 @@ export function buildHttp(service: Service): FastifyInstance {
   return http;
 }
 
-interface Parts {
-  readonly service: Service;
+interface TargetComponents {
+  readonly service: TargetService;
   readonly http: FastifyInstance;
   readonly server: Server;
-  readonly door: Door;
-  readonly streams: Streams;
+  readonly upgrades: UpgradeHandler;
+  readonly streams: HlsStreams;
   readonly dialIn: CallServer | null;
 }
 
-async function stopAll({ service, http, server, door, streams, dialIn }: Parts): Promise<StopReport> {
-  const silenced = Promise.all([dialIn?.stop(), stopWebrtc(service)]);
+async function stopAll({ service, http, server, upgrades, streams, dialIn }: TargetComponents): Promise<StopReport> {
+  const mediaStopped = Promise.all([dialIn?.stop(), stopWebrtc(service)]);
   streams.stop();
   service.webcasts?.stop();
-  door.goAway(CLOSE_CODES.goingAway, 'server is stopping');
+  upgrades.goAway(CLOSE_CODES.goingAway, 'server is stopping');
   const closed = http.close();
   // Keep-alive connections that were busy when the server closed become idle later, and would keep it open.
   const stopSweeping = service.clock.every(IDLE_SWEEP_MS, () => server.closeIdleConnections());
   const isDrained = await service.clock.within(service.options.drainMsMax, closed);
   stopSweeping();
-  await silenced;
+  await mediaStopped;
   if (isDrained) return { requestsCut: 0, socketsCut: 0 };
-  const report = { requestsCut: service.counters.requests.active, socketsCut: door.openSockets() };
-  door.terminate();
+  const report = { requestsCut: service.counters.requests.active, socketsCut: upgrades.openSockets() };
+  upgrades.terminate();
   server.closeAllConnections();
   await closed;
   return report;
 }
 
 /** Starts a target. Rejects with the system error if it cannot listen, and with a list of errors if the options are invalid. */
-export async function startTarget(options: Partial<TargetOptions> = {}, clock: Clock = systemClock): Promise<Target> {
+export async function startTarget(options: Partial<TargetOptions> = {}, clock: TargetClock = systemClock): Promise<Target> {
   const checked = checkOptions(options);
   if (!checked.ok) throw new TypeError(checked.errors.join('; '));
-  const service = createService(checked.value, clock);
+  const service = createTargetService(checked.value, clock);
   const http = buildHttp(service);
   const server = http.server as Server;
   server.maxConnections = service.options.connectionsMax;
   server.on('drop', () => {
     service.counters.refused.connections += 1;
   });
-  const door = openDoor(service, server);
+  const upgrades = attachUpgradeHandler(service, server);
   const streams = openStreams(service, server);
   const { host, port, storeHost, storePort } = service.options;
   const dialIn = await startDialIn(service);
@@ -120,7 +120,7 @@ export async function startTarget(options: Partial<TargetOptions> = {}, clock: C
     stop() {
       stopHeartbeat();
       leaveStore?.();
-      stopping ??= stopAll({ service, http, server, door, streams, dialIn });
+      stopping ??= stopAll({ service, http, server, upgrades, streams, dialIn });
       return stopping;
     },
   };

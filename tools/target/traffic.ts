@@ -3,62 +3,65 @@
 
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { beginRequest, endRequest } from './counters.ts';
-import { admit, type Decision } from './gate.ts';
-import type { Service } from './service.ts';
+import { admitRequest, type GateDecision } from './gate.ts';
+import type { TargetService } from './service.ts';
 
 /** A body that is invalid in every format. */
 export const GARBAGE = '{"id": <<\u0000garbage>>, [';
 
 /** Counts an HTTP or upgrade request and decides how to treat it. */
-export function decide(service: Service): Decision {
+export function decideRequest(service: TargetService): GateDecision {
   const nowMs = service.clock.nowMs();
   beginRequest(service.counters, nowMs);
   if (service.counters.requests.active > service.options.requestsMax) {
     service.counters.refused.requests += 1;
-    return { fate: 'over_capacity', delayMs: 0, retryAfterSeconds: 1 };
+    return { disposition: 'over_capacity', delayMs: 0, retryAfterSeconds: 1 };
   }
-  if (service.isStoreGone) return { fate: 'store_gone', delayMs: 0, retryAfterSeconds: 1 };
-  const decision = admit(service.gate, service.settings, service.options.seed, nowMs);
-  if (decision.fate === 'over_capacity') service.counters.injected.overCapacity += 1;
-  else if (decision.fate !== 'serve' && decision.fate !== 'store_gone') service.counters.injected[decision.fate] += 1;
+  if (service.isStoreGone) return { disposition: 'store_gone', delayMs: 0, retryAfterSeconds: 1 };
+  const decision = admitRequest(service.gate, service.settings, service.options.seed, nowMs);
+  if (decision.disposition === 'over_capacity') service.counters.injected.overCapacity += 1;
+  else if (decision.disposition !== 'serve' && decision.disposition !== 'store_gone') service.counters.injected[decision.disposition] += 1;
   return decision;
 }
 
 /** Returns the status and JSON body for a request that the gate rejects. */
-export function refusalOf(fate: 'error' | 'over_capacity' | 'store_gone'): { status: number; body: { error: string; message: string } } {
+export function gateRejectionOf(fate: 'error' | 'over_capacity' | 'store_gone'): {
+  status: number;
+  body: { error: string; message: string };
+} {
   if (fate === 'store_gone') return { status: 503, body: { error: fate, message: 'the store is not responding' } };
   return fate === 'error'
     ? { status: 503, body: { error: 'injected_error', message: 'this error was injected by errorRate' } }
     : { status: 429, body: { error: 'over_capacity', message: 'more requests than capacity, try again later' } };
 }
 
-function outcomeOf(reply: FastifyReply, fate: Decision['fate']): string {
+function outcomeOf(reply: FastifyReply, fate: GateDecision['disposition']): string {
   if (reply.raw.writableFinished) return String(reply.raw.statusCode);
   if (fate === 'hang') return 'hung';
   return fate === 'reset' ? 'reset' : 'aborted';
 }
 
 /** Fastify's onRequest hook for all load routes. */
-export function gateHook(service: Service) {
+export function gateHook(service: TargetService) {
   return (request: FastifyRequest, reply: FastifyReply, proceed: () => void): void => {
-    const decision = decide(service);
+    const decision = decideRequest(service);
     const url = request.routeOptions.url;
     const route = url === undefined ? 'other' : `${request.method} ${url}`;
-    reply.raw.once('close', () => endRequest(service.counters, route, outcomeOf(reply, decision.fate)));
-    service.clock.after(decision.delayMs, () => carryOut(decision, request, reply, proceed));
+    reply.raw.once('close', () => endRequest(service.counters, route, outcomeOf(reply, decision.disposition)));
+    service.clock.after(decision.delayMs, () => applyDecision(decision, request, reply, proceed));
   };
 }
 
-function carryOut(decision: Decision, request: FastifyRequest, reply: FastifyReply, proceed: () => void): void {
-  switch (decision.fate) {
+function applyDecision(decision: GateDecision, request: FastifyRequest, reply: FastifyReply, proceed: () => void): void {
+  switch (decision.disposition) {
     case 'serve':
       proceed();
       break;
     case 'error':
     case 'store_gone':
     case 'over_capacity': {
-      const refusal = refusalOf(decision.fate);
-      reply.code(refusal.status).header('retry-after', decision.retryAfterSeconds).send(refusal.body);
+      const rejection = gateRejectionOf(decision.disposition);
+      reply.code(rejection.status).header('retry-after', decision.retryAfterSeconds).send(rejection.body);
       break;
     }
     case 'garbage':

@@ -10,8 +10,8 @@ import { type WebSocket, WebSocketServer } from 'ws';
 import { endRequest } from './counters.ts';
 import { findMeeting, participantOfToken } from './meetings.ts';
 import { joinRoom } from './rooms.ts';
-import type { Service } from './service.ts';
-import { decide, GARBAGE, refusalOf } from './traffic.ts';
+import type { TargetService } from './service.ts';
+import { decideRequest, GARBAGE, gateRejectionOf } from './traffic.ts';
 import { webrtcOf } from './webrtc/routes.ts';
 
 const ROOMS = 'GET /rooms/:meetingId';
@@ -24,13 +24,13 @@ const routeOf = ({ url = '' }: IncomingMessage): string =>
 const FRAME_BYTES_MAX = 2 * 1_048_576;
 
 interface Attempt {
-  service: Service;
+  service: TargetService;
   request: IncomingMessage;
   socket: Duplex;
   head: Buffer;
 }
 
-function answer(attempt: Attempt, status: number, body: string, retryAfterSeconds?: number): void {
+function respond(attempt: Attempt, status: number, body: string, retryAfterSeconds?: number): void {
   const lines = [
     `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
     'connection: close',
@@ -46,7 +46,7 @@ function answer(attempt: Attempt, status: number, body: string, retryAfterSecond
 type Admission = { meetingId: string; participantId: string } | { status: number; error: string; message: string };
 
 /** Returns the participant that the URL and token identify, or the reason for rejection. */
-function admissionOf(service: Service, address: string): Admission {
+function admissionOf(service: TargetService, address: string): Admission {
   const url = URL.parse(address, 'http://target');
   const meetingId = /^\/rooms\/([^/]+)$/.exec(url?.pathname ?? '')?.[1];
   if (url === null || meetingId === undefined) return { status: 404, error: 'not_found', message: 'rooms are at /rooms/MEETING' };
@@ -58,7 +58,7 @@ function admissionOf(service: Service, address: string): Admission {
 }
 
 /** A client that reads too slowly is dropped, as in a room. */
-function echo({ options }: Service, webSocket: WebSocket): void {
+function echo({ options }: TargetService, webSocket: WebSocket): void {
   webSocket.on('error', () => {});
   webSocket.on('message', (data, isBinary) => {
     if (webSocket.bufferedAmount > options.bufferedBytesMax) webSocket.terminate();
@@ -76,7 +76,7 @@ function decoded(text: string): string {
 }
 
 /** Viewers are numerous and mostly receive, so their sockets bypass the `ws` package. */
-function watch(attempt: Attempt): void {
+function upgradeViewer(attempt: Attempt): void {
   const { service, request, socket, head } = attempt;
   const { pathname, searchParams } = new URL(request.url ?? '/', 'http://target');
   const status = service.webcasts?.enter(
@@ -87,11 +87,11 @@ function watch(attempt: Attempt): void {
     head,
   );
   if (status === 101) endRequest(service.counters, WEBCASTS, '101');
-  else if (status === 401) answer(attempt, 401, JSON.stringify({ error: 'wrong_token', message: 'token is missing or invalid' }));
-  else answer(attempt, 400, JSON.stringify({ error: 'bad_request', message: 'not a valid WebSocket handshake' }));
+  else if (status === 401) respond(attempt, 401, JSON.stringify({ error: 'wrong_token', message: 'token is missing or invalid' }));
+  else respond(attempt, 400, JSON.stringify({ error: 'bad_request', message: 'not a valid WebSocket handshake' }));
 }
 
-async function confer(sockets: WebSocketServer, attempt: Attempt): Promise<void> {
+async function upgradeSfu(sockets: WebSocketServer, attempt: Attempt): Promise<void> {
   const { service, request, socket, head } = attempt;
   const webrtc = await webrtcOf(service);
   const address = request.socket.remoteAddress;
@@ -106,7 +106,7 @@ async function confer(sockets: WebSocketServer, attempt: Attempt): Promise<void>
   });
 }
 
-function enter(sockets: WebSocketServer, attempt: Attempt): void {
+function upgrade(sockets: WebSocketServer, attempt: Attempt): void {
   const { service, request, socket, head } = attempt;
   if (!socket.destroyed && /^\/(\?|$)/.test(request.url ?? '')) {
     sockets.handleUpgrade(request, socket, head, (webSocket) => {
@@ -115,13 +115,13 @@ function enter(sockets: WebSocketServer, attempt: Attempt): void {
     });
     return;
   }
-  if (!socket.destroyed && routeOf(request) === WEBCASTS) return watch(attempt);
-  if (routeOf(request) === SFU) return void confer(sockets, attempt);
+  if (!socket.destroyed && routeOf(request) === WEBCASTS) return upgradeViewer(attempt);
+  if (routeOf(request) === SFU) return void upgradeSfu(sockets, attempt);
   const admission = admissionOf(service, request.url ?? '/');
   if (socket.destroyed) {
     endRequest(service.counters, routeOf(request), 'aborted');
   } else if ('status' in admission) {
-    answer(attempt, admission.status, JSON.stringify({ error: admission.error, message: admission.message }));
+    respond(attempt, admission.status, JSON.stringify({ error: admission.error, message: admission.message }));
   } else {
     sockets.handleUpgrade(request, socket, head, (webSocket) => {
       endRequest(service.counters, ROOMS, '101');
@@ -130,21 +130,26 @@ function enter(sockets: WebSocketServer, attempt: Attempt): void {
   }
 }
 
-function carryOut(sockets: WebSocketServer, attempt: Attempt, retryAfterSeconds: number, fate: ReturnType<typeof decide>['fate']): void {
+function applyDecision(
+  sockets: WebSocketServer,
+  attempt: Attempt,
+  retryAfterSeconds: number,
+  fate: ReturnType<typeof decideRequest>['disposition'],
+): void {
   const { service, request, socket } = attempt;
   switch (fate) {
     case 'serve':
-      enter(sockets, attempt);
+      upgrade(sockets, attempt);
       break;
     case 'error':
     case 'store_gone':
     case 'over_capacity': {
-      const refusal = refusalOf(fate);
-      answer(attempt, refusal.status, JSON.stringify(refusal.body), retryAfterSeconds);
+      const rejection = gateRejectionOf(fate);
+      respond(attempt, rejection.status, JSON.stringify(rejection.body), retryAfterSeconds);
       break;
     }
     case 'garbage':
-      answer(attempt, 200, GARBAGE);
+      respond(attempt, 200, GARBAGE);
       break;
     case 'reset':
       endRequest(service.counters, routeOf(request), 'reset');
@@ -159,7 +164,7 @@ function carryOut(sockets: WebSocketServer, attempt: Attempt, retryAfterSeconds:
   }
 }
 
-export interface Door {
+export interface UpgradeHandler {
   /** Returns the number of upgraded and pending sockets. */
   openSockets(): number;
   goAway(code: number, reason: string): void;
@@ -170,25 +175,25 @@ export interface Door {
 const ignored = (): void => {};
 
 /** A separate function, so that the listener retains only the socket and not its request. */
-function remember(raw: Set<Duplex>, socket: Duplex): void {
+function track(raw: Set<Duplex>, socket: Duplex): void {
   raw.add(socket);
   socket.once('close', () => raw.delete(socket));
   socket.on('error', ignored);
 }
 
 /** Attaches the WebSocket upgrade handler to the HTTP server. */
-export function openDoor(service: Service, server: Server): Door {
+export function attachUpgradeHandler(service: TargetService, server: Server): UpgradeHandler {
   const sockets = new WebSocketServer({ noServer: true, perMessageDeflate: false, maxPayload: FRAME_BYTES_MAX });
   const raw = new Set<Duplex>();
   sockets.on('wsClientError', (_error, socket, request) => {
     const body = JSON.stringify({ error: 'bad_request', message: 'not a valid WebSocket handshake' });
-    answer({ service, request, socket, head: Buffer.alloc(0) }, 400, body);
+    respond({ service, request, socket, head: Buffer.alloc(0) }, 400, body);
   });
   server.on('upgrade', (request, socket, head) => {
-    remember(raw, socket);
-    const decision = decide(service);
+    track(raw, socket);
+    const decision = decideRequest(service);
     const attempt: Attempt = { service, request, socket, head };
-    service.clock.after(decision.delayMs, () => carryOut(sockets, attempt, decision.retryAfterSeconds, decision.fate));
+    service.clock.after(decision.delayMs, () => applyDecision(sockets, attempt, decision.retryAfterSeconds, decision.disposition));
   });
   return {
     openSockets: () => raw.size,

@@ -2,19 +2,19 @@
 // permissions (dry runs of writes, real calls for reads), the default VPC and the Elastic IP quota. Termination cannot
 // be dry-run without an instance, and the EC2 API does not report the vCPU quota; the findings say so.
 
-import type { CloudFinding, LaunchOrder } from '../../cloud.ts';
-import type { Answer, CallEc2 } from './calls.ts';
+import type { CloudFinding, CloudLaunchRequest } from '../../cloud.ts';
+import type { CallEc2, Ec2Result } from './calls.ts';
 import { groupNameOf } from './group.ts';
-import { filtersOf, marksOf } from './listing.ts';
+import { ec2TagsOf, runTagFilters } from './listing.ts';
 import { DEFAULT_NETWORK, type FoundNetwork, findNetwork } from './network.ts';
-import { addressRoom, attributesOf } from './order-checks.ts';
-import { placesOf, requestOf } from './order-shape.ts';
+import { accountAttributes, elasticIpQuota } from './order-checks.ts';
+import { buildRunInstancesInput, ec2PlacementsOf } from './order-shape.ts';
 import { renderPolicy } from './permissions.ts';
-import { NAME_A_SUBNET, NO_NETWORK } from './refusals.ts';
+import { NO_NETWORK, SUBNET_HINT } from './refusals.ts';
 
 const NO_VPC = 'none';
 
-const sampleOrder = (region: string): LaunchOrder => ({
+const sampleRequest = (region: string): CloudLaunchRequest => ({
   runId: 'doctor',
   orderId: 'doctor',
   expiresWallMs: 0,
@@ -33,7 +33,7 @@ const sampleOrder = (region: string): LaunchOrder => ({
 export async function checkRegion(call: CallEc2, region: string, subnetIds: readonly string[]): Promise<readonly CloudFinding[]> {
   const zones = await call('DescribeAvailabilityZones', {});
   if (!zones.ok) {
-    const { cause, message, hint = '' } = zones.refusal;
+    const { cause, message, hint = '' } = zones.error;
     const name = cause === 'unreachable' ? 'reachability' : cause === 'permission' ? 'permissions' : 'credentials';
     return [{ name, isOk: false, detail: message, remedy: hint }];
   }
@@ -58,17 +58,17 @@ export async function checkRegion(call: CallEc2, region: string, subnetIds: read
 }
 
 async function checkPermissions(call: CallEc2, region: string, own: FoundNetwork): Promise<CloudFinding> {
-  const order = sampleOrder(region);
+  const request = sampleRequest(region);
   const { vpcId, subnets } = own.ok ? own.value : DEFAULT_NETWORK;
-  const [place] = placesOf(order, subnets);
+  const [place] = ec2PlacementsOf(request, subnets);
   if (place === undefined) throw new Error('the sample launch request has no placement');
-  const tags = marksOf(order);
-  const tried: readonly (readonly [string, Answer<unknown>])[] = await Promise.all([
-    named('RunInstances', call('RunInstances', { ...requestOf(order, place, null, 'dry-run-doctor', 1), DryRun: true })),
+  const tags = ec2TagsOf(request);
+  const tried: readonly (readonly [string, Ec2Result<unknown>])[] = await Promise.all([
+    named('RunInstances', call('RunInstances', { ...buildRunInstancesInput(request, place, null, 'dry-run-doctor', 1), DryRun: true })),
     named(
       'CreateSecurityGroup',
       call('CreateSecurityGroup', {
-        GroupName: groupNameOf(order),
+        GroupName: groupNameOf(request),
         Description: 'a dry run',
         ...(vpcId === null ? {} : { VpcId: vpcId }),
         DryRun: true,
@@ -79,12 +79,12 @@ async function checkPermissions(call: CallEc2, region: string, own: FoundNetwork
       'AllocateAddress',
       call('AllocateAddress', { Domain: 'vpc', DryRun: true, TagSpecifications: [{ ResourceType: 'elastic-ip', Tags: tags }] }),
     ),
-    named('DescribeInstances', call('DescribeInstances', { Filters: filtersOf(order.runId), MaxResults: 5 })),
-    named('DescribeVolumes', call('DescribeVolumes', { Filters: filtersOf(order.runId), MaxResults: 5 })),
-    named('DescribeSecurityGroups', call('DescribeSecurityGroups', { Filters: filtersOf(order.runId), MaxResults: 5 })),
+    named('DescribeInstances', call('DescribeInstances', { Filters: runTagFilters(request.runId), MaxResults: 5 })),
+    named('DescribeVolumes', call('DescribeVolumes', { Filters: runTagFilters(request.runId), MaxResults: 5 })),
+    named('DescribeSecurityGroups', call('DescribeSecurityGroups', { Filters: runTagFilters(request.runId), MaxResults: 5 })),
   ]);
   const name = 'permissions';
-  const missing = tried.filter(([, answer]) => !answer.ok && answer.refusal.cause === 'permission').map(([action]) => `ec2:${action}`);
+  const missing = tried.filter(([, result]) => !result.ok && result.error.cause === 'permission').map(([action]) => `ec2:${action}`);
   if (missing.length > 0)
     return {
       name,
@@ -94,9 +94,9 @@ async function checkPermissions(call: CallEc2, region: string, own: FoundNetwork
     };
   // Without a VPC, EC2 rejects the dry run early. The network check reports that.
   const expected = ['DryRunOperation', ...NO_NETWORK];
-  const broken = tried.find(([, answer]) => !answer.ok && !expected.includes(answer.refusal.vendorCode))?.[1];
+  const broken = tried.find(([, result]) => !result.ok && !expected.includes(result.error.providerCode))?.[1];
   if (broken !== undefined && !broken.ok)
-    return { name, isOk: false, detail: broken.refusal.message, remedy: broken.refusal.hint ?? 'try again' };
+    return { name, isOk: false, detail: broken.error.message, remedy: broken.error.hint ?? 'try again' };
   return {
     name,
     isOk: true,
@@ -104,29 +104,29 @@ async function checkPermissions(call: CallEc2, region: string, own: FoundNetwork
   };
 }
 
-const named = async <Value>(name: string, answer: Promise<Answer<Value>>): Promise<readonly [string, Answer<Value>]> => [
+const named = async <Value>(name: string, result: Promise<Ec2Result<Value>>): Promise<readonly [string, Ec2Result<Value>]> => [
   name,
-  await answer,
+  await result,
 ];
 
 async function checkNetwork(call: CallEc2, region: string, own: FoundNetwork): Promise<CloudFinding> {
   const name = 'network';
-  if (!own.ok) return { name, isOk: false, detail: own.refusal.message, remedy: own.refusal.hint ?? '' };
+  if (!own.ok) return { name, isOk: false, detail: own.error.message, remedy: own.error.hint ?? '' };
   const { vpcId, subnets } = own.value;
   if (vpcId !== null) {
     const rooms = subnets.map(({ id, zone, free }) => `${id} in ${zone} with ${free} free addresses`);
     return { name, isOk: true, detail: `${vpcId}: ${rooms.join(', ')}` };
   }
-  const attributes = await attributesOf(call);
-  if (!attributes.ok) return { name, isOk: false, detail: attributes.refusal.message, remedy: attributes.refusal.hint ?? '' };
+  const attributes = await accountAttributes(call);
+  if (!attributes.ok) return { name, isOk: false, detail: attributes.error.message, remedy: attributes.error.hint ?? '' };
   const vpc = attributes.value.get('default-vpc') ?? NO_VPC;
   if (vpc !== NO_VPC) return { name, isOk: true, detail: `default VPC ${vpc}` };
-  return { name, isOk: false, detail: `${region} has no default VPC`, remedy: `${NAME_A_SUBNET} --region ${region}` };
+  return { name, isOk: false, detail: `${region} has no default VPC`, remedy: `${SUBNET_HINT} --region ${region}` };
 }
 
 async function checkAddresses(call: CallEc2): Promise<CloudFinding> {
   const name = 'address quota';
-  const room = await addressRoom(call);
-  if (!room.ok) return { name, isOk: false, detail: room.refusal.message, remedy: room.refusal.hint ?? '' };
+  const room = await elasticIpQuota(call);
+  if (!room.ok) return { name, isOk: false, detail: room.error.message, remedy: room.error.hint ?? '' };
   return { name, isOk: true, detail: `${room.value.free} of ${room.value.max} Elastic IP addresses are available` };
 }

@@ -7,19 +7,19 @@
 
 import type { CloudComponents, Instance, TerminateOutcome } from '../../cloud.ts';
 import { releaseAddresses } from './addresses.ts';
-import { type Answer, type CallEc2, isRefusedFor, pooled } from './calls.ts';
+import { type CallEc2, type Ec2Result, hasEc2ErrorCode, mapEc2Calls } from './calls.ts';
 import { deleteDisks } from './disks.ts';
-import { groupsOf } from './group.ts';
-import { filtersOf, isAlive, listInstances, runsOf } from './listing.ts';
-import { type Ec2Refusal, NO_GROUP, NO_INSTANCE } from './refusals.ts';
+import { listSecurityGroups } from './group.ts';
+import { isAlive, listInstances, runIdsOfInstances, runTagFilters } from './listing.ts';
+import { type Ec2Error, NO_GROUP, NO_INSTANCE } from './refusals.ts';
 
 const IDS_MAX = 100;
 /** Instances take about 30 seconds to terminate, and rarely more than two minutes. */
-const GROUP_LOOKS_MAX = 48;
-const GROUP_LOOK_MS = 5_000;
+const GROUP_POLLS_MAX = 48;
+const GROUP_POLL_MS = 5_000;
 const IN_USE = ['DependencyViolation', 'InvalidGroup.InUse'];
 
-export interface EndInit extends Pick<CloudComponents, 'sleep' | 'wallNowMs'> {
+export interface TerminateOptions extends Pick<CloudComponents, 'sleep' | 'wallNowMs'> {
   readonly call: CallEc2;
   readonly region: string;
   readonly runId: string;
@@ -28,89 +28,89 @@ export interface EndInit extends Pick<CloudComponents, 'sleep' | 'wallNowMs'> {
   readonly untilWallMs?: number;
 }
 
-interface Ended {
-  readonly ended: readonly string[];
-  readonly refusals: readonly Ec2Refusal[];
+interface TerminationResult {
+  readonly terminated: readonly string[];
+  readonly errors: readonly Ec2Error[];
 }
 
-export async function endRun(init: EndInit): Promise<TerminateOutcome> {
+export async function terminateRun(init: TerminateOptions): Promise<TerminateOutcome> {
   const { call, region, runId, ids } = init;
-  const listed = await listInstances(call, region, filtersOf(runId));
-  if (!listed.ok) return { ended: [], refusals: [listed.refusal] };
+  const listed = await listInstances(call, region, runTagFilters(runId));
+  if (!listed.ok) return { terminated: [], errors: [listed.error] };
   const asked = listed.value.filter(({ id }) => ids.includes(id));
-  const [shown, late] = [await endInstances(call, asked), await endUnlisted(init, listed.value)];
-  const ended = [...shown.ended, ...late.ended];
-  const refusals = [...shown.refusals, ...late.refusals];
-  const left = listed.value.filter((instance) => isAlive(instance) && !ended.includes(instance.id));
-  if (left.length > 0) return { ended, refusals };
+  const [shown, late] = [await terminateInstances(call, asked), await terminateUnlisted(init, listed.value)];
+  const terminated = [...shown.terminated, ...late.terminated];
+  const errors = [...shown.errors, ...late.errors];
+  const left = listed.value.filter((instance) => isAlive(instance) && !terminated.includes(instance.id));
+  if (left.length > 0) return { terminated, errors };
   const addresses = await releaseAddresses(call, runId);
   // If a new instance could not be terminated, the caller must retry anyway, so do not wait for the group.
-  const groups = await deleteGroups(late.refusals.length === 0 ? init : { ...init, untilWallMs: 0 });
+  const groups = await deleteGroups(late.errors.length === 0 ? init : { ...init, untilWallMs: 0 });
   const kept = [...addresses, ...groups, ...(await deleteDisks(call, runId))];
-  return { ended, refusals: [...refusals, ...kept] };
+  return { terminated, errors: [...errors, ...kept] };
 }
 
 /** Terminates new instances that the list does not show yet. Skips any that EC2 shows without the run's tag. */
-async function endUnlisted({ call, runId, ids }: EndInit, listed: readonly Instance[]): Promise<Ended> {
+async function terminateUnlisted({ call, runId, ids }: TerminateOptions, listed: readonly Instance[]): Promise<TerminationResult> {
   const unlisted = ids.filter((id) => !listed.some((instance) => instance.id === id));
-  if (unlisted.length === 0) return { ended: [], refusals: [] };
-  const shown = await runsOf(call, unlisted);
-  if (!shown.ok) return { ended: [], refusals: [shown.refusal] };
+  if (unlisted.length === 0) return { terminated: [], errors: [] };
+  const shown = await runIdsOfInstances(call, unlisted);
+  if (!shown.ok) return { terminated: [], errors: [shown.error] };
   const ours = unlisted.filter((id) => (shown.value.get(id) ?? runId) === runId);
-  return endIds(call, ours);
+  return terminateIds(call, ours);
 }
 
-export async function endInstances(call: CallEc2, instances: readonly Instance[]): Promise<Ended> {
+export async function terminateInstances(call: CallEc2, instances: readonly Instance[]): Promise<TerminationResult> {
   const gone = instances.filter((instance) => !isAlive(instance)).map(({ id }) => id);
-  const { ended, refusals } = await endIds(call, instances.filter(isAlive).map(({ id }) => id)); // biome-ignore format: one line
-  return { ended: [...gone, ...ended], refusals };
+  const { terminated, errors } = await terminateIds(call, instances.filter(isAlive).map(({ id }) => id)); // biome-ignore format: one line
+  return { terminated: [...gone, ...terminated], errors };
 }
 
-async function endIds(call: CallEc2, ids: readonly string[]): Promise<Ended> {
+async function terminateIds(call: CallEc2, ids: readonly string[]): Promise<TerminationResult> {
   const chunks = Array.from({ length: Math.ceil(ids.length / IDS_MAX) }, (_, index) => ids.slice(index * IDS_MAX, (index + 1) * IDS_MAX));
-  const done = await pooled(chunks, (chunk) => terminateAll(call, chunk));
-  return { ended: done.flatMap(({ ended }) => ended), refusals: done.flatMap(({ refusals }) => refusals) };
+  const done = await mapEc2Calls(chunks, (chunk) => terminateAll(call, chunk));
+  return { terminated: done.flatMap(({ terminated }) => terminated), errors: done.flatMap(({ errors }) => errors) };
 }
 
 /**
  * One unknown ID fails the whole call, so retry without the IDs that the error names. Those do not count as terminated,
  * because EC2 may not recognize them yet.
  */
-async function terminateAll(call: CallEc2, ids: readonly string[]): Promise<Ended> {
+async function terminateAll(call: CallEc2, ids: readonly string[]): Promise<TerminationResult> {
   let left = ids;
-  const refusals: Ec2Refusal[] = [];
+  const errors: Ec2Error[] = [];
   while (left.length > 0) {
-    const answer = await call('TerminateInstances', { InstanceIds: left });
-    if (answer.ok) break;
-    refusals.push(answer.refusal);
-    const { message } = answer.refusal;
-    const known = isRefusedFor(answer, NO_INSTANCE) ? left.filter((id) => !message.includes(id)) : [];
+    const result = await call('TerminateInstances', { InstanceIds: left });
+    if (result.ok) break;
+    errors.push(result.error);
+    const { message } = result.error;
+    const known = hasEc2ErrorCode(result, NO_INSTANCE) ? left.filter((id) => !message.includes(id)) : [];
     left = known.length === left.length ? [] : known;
   }
-  return { ended: left, refusals };
+  return { terminated: left, errors };
 }
 
-async function deleteGroups(init: EndInit): Promise<readonly Ec2Refusal[]> {
-  const groups = await groupsOf(init.call, init.runId);
-  if (!groups.ok) return [groups.refusal];
-  const refusals: Ec2Refusal[] = [];
+async function deleteGroups(init: TerminateOptions): Promise<readonly Ec2Error[]> {
+  const groups = await listSecurityGroups(init.call, init.runId);
+  if (!groups.ok) return [groups.error];
+  const errors: Ec2Error[] = [];
   for (const { GroupId = '' } of groups.value) {
     const deleted = await deleteGroup(init, GroupId);
-    if (!deleted.ok) refusals.push(deleted.refusal);
+    if (!deleted.ok) errors.push(deleted.error);
   }
-  return refusals;
+  return errors;
 }
 
 async function deleteGroup(
-  { call, sleep, wallNowMs, untilWallMs = Number.POSITIVE_INFINITY }: EndInit,
+  { call, sleep, wallNowMs, untilWallMs = Number.POSITIVE_INFINITY }: TerminateOptions,
   GroupId: string,
-): Promise<Answer<unknown>> {
-  for (let look = 1; ; look++) {
+): Promise<Ec2Result<unknown>> {
+  for (let poll = 1; ; poll++) {
     const deleted = await call('DeleteSecurityGroup', { GroupId });
-    if (deleted.ok || isRefusedFor(deleted, NO_GROUP)) return { ok: true, value: {} };
-    if (!isRefusedFor(deleted, IN_USE)) return deleted;
+    if (deleted.ok || hasEc2ErrorCode(deleted, NO_GROUP)) return { ok: true, value: {} };
+    if (!hasEc2ErrorCode(deleted, IN_USE)) return deleted;
     const hint = 'its instances are still terminating, or another resource uses it: check with aws ec2 describe-network-interfaces';
-    if (look === GROUP_LOOKS_MAX || wallNowMs() >= untilWallMs) return { ok: false, refusal: { ...deleted.refusal, hint } };
-    await sleep(GROUP_LOOK_MS);
+    if (poll === GROUP_POLLS_MAX || wallNowMs() >= untilWallMs) return { ok: false, error: { ...deleted.error, hint } };
+    await sleep(GROUP_POLL_MS);
   }
 }

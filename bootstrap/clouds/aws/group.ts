@@ -2,10 +2,10 @@
 // of peers at other providers are not known in advance. Several launch requests may ask for the group concurrently. A
 // group with the same name but without the run's tags is not touched.
 
-import { type CloudComponents, firewallSuffixOf, type LaunchOrder, MARKS, openPortsOf } from '../../cloud.ts';
-import { type Answer, type CallEc2, isRefusedFor } from './calls.ts';
-import { filtersOf, marksOf } from './listing.ts';
-import type { Network } from './network.ts';
+import { type CloudComponents, type CloudLaunchRequest, firewallSuffixOf, openPortsOf, TAG_KEYS } from '../../cloud.ts';
+import { type CallEc2, type Ec2Result, hasEc2ErrorCode } from './calls.ts';
+import { ec2TagsOf, runTagFilters } from './listing.ts';
+import type { AwsNetwork } from './network.ts';
 import { NO_GROUP } from './refusals.ts';
 import { type IpPermission, type SecurityGroup, tagOf } from './shapes.ts';
 
@@ -13,49 +13,53 @@ import { type IpPermission, type SecurityGroup, tagOf } from './shapes.ts';
 const PAGE = 100;
 const PAGES_MAX = 100;
 /** Number of polls, one second apart, for a new group to become visible. */
-const LOOKS_MAX = 20;
-const LOOK_MS = 1_000;
+const POLLS_MAX = 20;
+const POLL_MS = 1_000;
 
-export const groupNameOf = (order: LaunchOrder): string => `quilt-${order.runId}${firewallSuffixOf(order)}`;
+export const groupNameOf = (request: CloudLaunchRequest): string => `quilt-${request.runId}${firewallSuffixOf(request)}`;
 
-export async function groupsOf(call: CallEc2, runId: string | null, signal?: AbortSignal): Promise<Answer<readonly SecurityGroup[]>> {
+export async function listSecurityGroups(
+  call: CallEc2,
+  runId: string | null,
+  signal?: AbortSignal,
+): Promise<Ec2Result<readonly SecurityGroup[]>> {
   const groups: SecurityGroup[] = [];
   let token: string | undefined;
   for (let page = 0; page < PAGES_MAX; page++) {
-    const input = { Filters: filtersOf(runId), MaxResults: PAGE, ...(token === undefined ? {} : { NextToken: token }) };
-    const answer = await call('DescribeSecurityGroups', input, signal === undefined ? {} : { signal });
-    if (!answer.ok) return answer;
-    groups.push(...(answer.value.SecurityGroups ?? []));
-    token = answer.value.NextToken;
+    const input = { Filters: runTagFilters(runId), MaxResults: PAGE, ...(token === undefined ? {} : { NextToken: token }) };
+    const result = await call('DescribeSecurityGroups', input, signal === undefined ? {} : { signal });
+    if (!result.ok) return result;
+    groups.push(...(result.value.SecurityGroups ?? []));
+    token = result.value.NextToken;
     if (token === undefined || token === '') break;
   }
   return { ok: true, value: groups };
 }
 
-export interface GroupInit extends Pick<CloudComponents, 'sleep'> {
+export interface SecurityGroupOptions extends Pick<CloudComponents, 'sleep'> {
   readonly call: CallEc2;
-  readonly order: LaunchOrder;
-  readonly network: Network;
+  readonly order: CloudLaunchRequest;
+  readonly network: AwsNetwork;
   readonly signal: AbortSignal;
 }
 
 /** Returns the group's ID, and creates the group if it does not exist. */
-export async function ensureGroup(init: GroupInit): Promise<Answer<string>> {
-  const { call, order, signal } = init;
-  const found = await groupsOf(call, order.runId, signal);
+export async function ensureSecurityGroup(init: SecurityGroupOptions): Promise<Ec2Result<string>> {
+  const { call, order: request, signal } = init;
+  const found = await listSecurityGroups(call, request.runId, signal);
   if (!found.ok) return found;
-  let id = found.value.find(({ GroupName }) => GroupName === groupNameOf(order))?.GroupId;
+  let id = found.value.find(({ GroupName }) => GroupName === groupNameOf(request))?.GroupId;
   if (id === undefined) {
-    const made = await makeGroup(init);
+    const made = await createGroup(init);
     if (!made.ok) return made;
     id = made.value;
   }
   const opened = await call(
     'AuthorizeSecurityGroupIngress',
-    { GroupId: id, IpPermissions: openPortsOf(order).map((port) => allowTcp(port, '0.0.0.0/0', '::/0')) },
-    { signal, notYet: NO_GROUP },
+    { GroupId: id, IpPermissions: openPortsOf(request).map((port) => allowTcp(port, '0.0.0.0/0', '::/0')) },
+    { signal, retryCodes: NO_GROUP },
   );
-  return opened.ok || isRefusedFor(opened, ['InvalidPermission.Duplicate']) ? { ok: true, value: id } : opened;
+  return opened.ok || hasEc2ErrorCode(opened, ['InvalidPermission.Duplicate']) ? { ok: true, value: id } : opened;
 }
 
 /** Returns an ingress rule for a TCP port from these CIDR blocks, such as 203.0.113.0/24. */
@@ -67,33 +71,33 @@ export const allowTcp = (port: number, ...networks: readonly string[]): IpPermis
   Ipv6Ranges: networks.filter((network) => network.includes(':')).map((CidrIpv6) => ({ CidrIpv6 })),
 });
 
-async function makeGroup({ call, order, network: { vpcId }, signal, sleep }: GroupInit): Promise<Answer<string>> {
-  const { runId } = order;
+async function createGroup({ call, order: request, network: { vpcId }, signal, sleep }: SecurityGroupOptions): Promise<Ec2Result<string>> {
+  const { runId } = request;
   const made = await call(
     'CreateSecurityGroup',
     {
-      GroupName: groupNameOf(order),
+      GroupName: groupNameOf(request),
       Description: `quilt-swarm run ${runId}`,
       ...(vpcId === null ? {} : { VpcId: vpcId }),
-      TagSpecifications: [{ ResourceType: 'security-group', Tags: marksOf(order) }],
+      TagSpecifications: [{ ResourceType: 'security-group', Tags: ec2TagsOf(request) }],
     },
     { signal },
   );
   if (made.ok) return { ok: true, value: made.value.GroupId ?? '' };
-  if (!isRefusedFor(made, ['InvalidGroup.Duplicate'])) return made;
+  if (!hasEc2ErrorCode(made, ['InvalidGroup.Duplicate'])) return made;
   // The group was created by another request of the run, by a launcher that has since died, or by an attempt whose
   // response was lost. EC2 may not show it yet. Search with a name filter, because the GroupNames parameter only covers
   // the default VPC.
-  const named = [{ Name: 'group-name', Values: [groupNameOf(order)] }, ...(vpcId === null ? [] : [{ Name: 'vpc-id', Values: [vpcId] }])];
-  for (let look = 1; look <= LOOKS_MAX && !signal.aborted; look++) {
+  const named = [{ Name: 'group-name', Values: [groupNameOf(request)] }, ...(vpcId === null ? [] : [{ Name: 'vpc-id', Values: [vpcId] }])];
+  for (let poll = 1; poll <= POLLS_MAX && !signal.aborted; poll++) {
     const found = await call('DescribeSecurityGroups', { Filters: named }, { signal });
     if (!found.ok) return found;
     const groups = found.value.SecurityGroups ?? [];
-    const mine = groups.find(({ Tags }) => tagOf(Tags, MARKS.run) === runId);
+    const mine = groups.find(({ Tags }) => tagOf(Tags, TAG_KEYS.run) === runId);
     if (mine?.GroupId !== undefined) return { ok: true, value: mine.GroupId };
     if (groups.length > 0) break;
-    await sleep(LOOK_MS);
+    await sleep(POLL_MS);
   }
-  const hint = `delete the security group ${groupNameOf(order)} if it is unused, or use another run ID`;
-  return { ok: false, refusal: { ...made.refusal, hint } };
+  const hint = `delete the security group ${groupNameOf(request)} if it is unused, or use another run ID`;
+  return { ok: false, error: { ...made.error, hint } };
 }

@@ -12,8 +12,8 @@ export interface IdentityInit extends Pick<CloudComponents, 'environment'> {
 }
 
 const BODY = 'Action=GetCallerIdentity&Version=2011-06-15';
-const ANSWER_MS_MAX = 10_000;
-const TRIES_MAX = 3;
+const RESPONSE_MS_MAX = 10_000;
+const ATTEMPTS_MAX = 3;
 
 /** Uses the regional STS endpoint: its tokens are valid in every region, and opt-in regions accept no others. */
 export function identityUrlOf(environment: CloudComponents['environment'], region: string): string {
@@ -25,24 +25,24 @@ export function identityUrlOf(environment: CloudComponents['environment'], regio
 }
 
 /** Returns the account ID. Fails with QUILT_AWS_IDENTITY. */
-export async function accountOf({ environment, region, sign }: IdentityInit): Promise<Result<string>> {
+export async function fetchAwsAccountId({ environment, region, sign }: IdentityInit): Promise<Result<string>> {
   const url = new URL(identityUrlOf(environment, region));
-  let said = '';
-  for (let tries = 0; tries < TRIES_MAX; tries++) {
+  let detail = '';
+  for (let tries = 0; tries < ATTEMPTS_MAX; tries++) {
     try {
       const headers = await sign('sts', url, BODY);
-      const signal = AbortSignal.timeout(ANSWER_MS_MAX);
-      const answer = await fetch(url, { method: 'POST', redirect: 'error', signal, headers, body: BODY });
-      const text = await answer.text();
+      const signal = AbortSignal.timeout(RESPONSE_MS_MAX);
+      const response = await fetch(url, { method: 'POST', redirect: 'error', signal, headers, body: BODY });
+      const text = await response.text();
       const [, account] = /<Account>(\d{12})<\/Account>/.exec(text) ?? [];
-      if (answer.ok && account !== undefined) return ok(account);
-      said = /<Code>([^<]{1,100})<\/Code>/.exec(text)?.[1] ?? `status ${answer.status}`;
-      if (answer.status < 500) break;
+      if (response.ok && account !== undefined) return ok(account);
+      detail = /<Code>([^<]{1,100})<\/Code>/.exec(text)?.[1] ?? `status ${response.status}`;
+      if (response.status < 500) break;
     } catch (error) {
       const { message, cause } = error as Error;
-      said = cause instanceof Error ? cause.message : message;
+      detail = cause instanceof Error ? cause.message : message;
     }
   }
   const hint = 'check the credentials and that this computer can reach that address; AWS_ENDPOINT_URL_STS overrides it';
-  return fail({ code: 'QUILT_AWS_IDENTITY', message: `aws GetCallerIdentity at ${url.host}: ${said}`, hint });
+  return fail({ code: 'QUILT_AWS_IDENTITY', message: `aws GetCallerIdentity at ${url.host}: ${detail}`, hint });
 }

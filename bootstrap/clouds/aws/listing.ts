@@ -2,71 +2,71 @@
 // running, because it keeps its volume and address and can be restarted, so it must be terminated. New instances may be
 // missing from the list for a few seconds.
 
-import type { Instance, InstanceState, LaunchOrder } from '../../cloud.ts';
-import { MARKS } from '../../cloud.ts';
-import type { Answer, CallEc2, CallInit } from './calls.ts';
-import { type Ec2Instance, type Filter, type Tag, tagOf } from './shapes.ts';
+import type { CloudLaunchRequest, Instance, InstanceState } from '../../cloud.ts';
+import { TAG_KEYS } from '../../cloud.ts';
+import type { CallEc2, Ec2CallOptions, Ec2Result } from './calls.ts';
+import { type Ec2Filter, type Ec2Instance, type Ec2Tag, tagOf } from './shapes.ts';
 
 const PAGE = 1000;
 /** Guards against a server that paginates forever. */
 const PAGES_MAX = 1000;
-const ONE_DESCRIPTION_MAX = 100;
+const IDS_PER_CALL_MAX = 100;
 
 /** Returns the tag filters for one run, or for all runs if `runId` is null. */
-export function filtersOf(runId: string | null): readonly Filter[] {
-  return runId === null ? [{ Name: 'tag-key', Values: [MARKS.run] }] : [{ Name: `tag:${MARKS.run}`, Values: [runId] }];
+export function runTagFilters(runId: string | null): readonly Ec2Filter[] {
+  return runId === null ? [{ Name: 'tag-key', Values: [TAG_KEYS.run] }] : [{ Name: `tag:${TAG_KEYS.run}`, Values: [runId] }];
 }
 
 /** Returns the run's tags, plus a Name tag for the console. */
-export function marksOf({ runId, orderId, expiresWallMs }: LaunchOrder): readonly Tag[] {
+export function ec2TagsOf({ runId, orderId, expiresWallMs }: CloudLaunchRequest): readonly Ec2Tag[] {
   return [
     { Key: 'Name', Value: `quilt ${runId} ${orderId}` },
-    { Key: MARKS.run, Value: runId },
-    { Key: MARKS.order, Value: orderId },
-    { Key: MARKS.expires, Value: String(expiresWallMs) },
+    { Key: TAG_KEYS.run, Value: runId },
+    { Key: TAG_KEYS.order, Value: orderId },
+    { Key: TAG_KEYS.expires, Value: String(expiresWallMs) },
   ];
 }
 
 export async function listInstances(
   call: CallEc2,
   region: string,
-  filters: readonly Filter[],
-  init: CallInit = {},
-): Promise<Answer<readonly Instance[]>> {
+  filters: readonly Ec2Filter[],
+  init: Ec2CallOptions = {},
+): Promise<Ec2Result<readonly Instance[]>> {
   const found: Instance[] = [];
   let token: string | undefined;
   for (let page = 0; page < PAGES_MAX; page++) {
     const input = { Filters: filters, MaxResults: PAGE, ...(token === undefined ? {} : { NextToken: token }) };
-    const answer = await call('DescribeInstances', input, init);
-    if (!answer.ok) return answer;
-    const instances = (answer.value.Reservations ?? []).flatMap(({ Instances }) => Instances ?? []);
+    const result = await call('DescribeInstances', input, init);
+    if (!result.ok) return result;
+    const instances = (result.value.Reservations ?? []).flatMap(({ Instances }) => Instances ?? []);
     found.push(...instances.flatMap((instance) => instanceOf(instance, region)));
-    token = answer.value.NextToken;
+    token = result.value.NextToken;
     if (token === undefined || token === '') return { ok: true, value: found };
   }
   throw new Error(`EC2 returned more than ${PAGES_MAX} pages of instances`);
 }
 
 /** Returns the run ID of each instance that EC2 shows. The ID is empty if the instance has no run tag. */
-export async function runsOf(call: CallEc2, ids: readonly string[]): Promise<Answer<ReadonlyMap<string, string>>> {
+export async function runIdsOfInstances(call: CallEc2, ids: readonly string[]): Promise<Ec2Result<ReadonlyMap<string, string>>> {
   const runs = new Map<string, string>();
-  for (let from = 0; from < ids.length; from += ONE_DESCRIPTION_MAX) {
-    const Filters = [{ Name: 'instance-id', Values: ids.slice(from, from + ONE_DESCRIPTION_MAX) }];
-    const answer = await call('DescribeInstances', { Filters, MaxResults: PAGE });
-    if (!answer.ok) return answer;
-    for (const { InstanceId = '', Tags } of (answer.value.Reservations ?? []).flatMap(({ Instances }) => Instances ?? []))
-      runs.set(InstanceId, tagOf(Tags, MARKS.run) ?? '');
+  for (let from = 0; from < ids.length; from += IDS_PER_CALL_MAX) {
+    const Filters = [{ Name: 'instance-id', Values: ids.slice(from, from + IDS_PER_CALL_MAX) }];
+    const result = await call('DescribeInstances', { Filters, MaxResults: PAGE });
+    if (!result.ok) return result;
+    for (const { InstanceId = '', Tags } of (result.value.Reservations ?? []).flatMap(({ Instances }) => Instances ?? []))
+      runs.set(InstanceId, tagOf(Tags, TAG_KEYS.run) ?? '');
   }
   return { ok: true, value: runs };
 }
 
 /** Describes new instances. Retries until EC2 shows all of them, which can take a few seconds. */
-export async function describeNew(call: CallEc2, ids: readonly string[], signal: AbortSignal): Promise<readonly Ec2Instance[]> {
+export async function describeNewInstances(call: CallEc2, ids: readonly string[], signal: AbortSignal): Promise<readonly Ec2Instance[]> {
   const found: Ec2Instance[] = [];
-  for (let from = 0; from < ids.length; from += ONE_DESCRIPTION_MAX) {
-    const notYet = ['InvalidInstanceID.NotFound'];
-    const answer = await call('DescribeInstances', { InstanceIds: ids.slice(from, from + ONE_DESCRIPTION_MAX) }, { signal, notYet });
-    if (answer.ok) found.push(...(answer.value.Reservations ?? []).flatMap(({ Instances }) => Instances ?? []));
+  for (let from = 0; from < ids.length; from += IDS_PER_CALL_MAX) {
+    const retryCodes = ['InvalidInstanceID.NotFound'];
+    const result = await call('DescribeInstances', { InstanceIds: ids.slice(from, from + IDS_PER_CALL_MAX) }, { signal, retryCodes });
+    if (result.ok) found.push(...(result.value.Reservations ?? []).flatMap(({ Instances }) => Instances ?? []));
   }
   return found;
 }
@@ -74,14 +74,14 @@ export async function describeNew(call: CallEc2, ids: readonly string[], signal:
 /** Returns an empty array if the instance has no ID or no run tag. */
 export function instanceOf(instance: Ec2Instance, region: string): Instance[] {
   const { InstanceId: id, Tags, InstanceType = '', InstanceLifecycle, State, Placement } = instance;
-  const runId = tagOf(Tags, MARKS.run);
+  const runId = tagOf(Tags, TAG_KEYS.run);
   if (id === undefined || runId === undefined) return [];
-  const expires = Number(tagOf(Tags, MARKS.expires) ?? Number.NaN);
+  const expires = Number(tagOf(Tags, TAG_KEYS.expires) ?? Number.NaN);
   return [
     {
       id,
       runId,
-      orderId: tagOf(Tags, MARKS.order) ?? '',
+      orderId: tagOf(Tags, TAG_KEYS.order) ?? '',
       expiresWallMs: Number.isFinite(expires) ? expires : null,
       region,
       zone: Placement?.AvailabilityZone ?? null,

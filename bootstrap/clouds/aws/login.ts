@@ -3,21 +3,21 @@
 // credentials, they are reloaded, and the call is retried only if they changed. One login serves all regions, because
 // an MFA code is valid only once.
 
-export interface Keys {
+export interface AwsKeys {
   readonly accessKeyId: string;
   readonly sessionToken?: string | undefined;
 }
 
 /** The SDK's credential provider chain, which caches credentials until they expire. */
-export type FindKeys = () => Promise<Keys>;
+export type AwsKeysProvider = () => Promise<AwsKeys>;
 
-export interface Login {
-  readonly keys: FindKeys;
+export interface AwsLogin {
+  readonly keys: AwsKeysProvider;
   /** Reloads the credentials. Returns whether they differ from the rejected ones. */
-  renew(refused: Keys): Promise<boolean>;
+  renew(refused: AwsKeys): Promise<boolean>;
 }
 
-const REFUSED = [
+const CREDENTIAL_ERROR_CODES = [
   'ExpiredToken',
   'ExpiredTokenException',
   'RequestExpired',
@@ -29,15 +29,15 @@ const REFUSED = [
 ];
 
 /** Whether the error code means that AWS rejected the credentials. */
-export const isOfKeys = (error: unknown): boolean => REFUSED.includes((error as Error).name);
+export const isCredentialError = (error: unknown): boolean => CREDENTIAL_ERROR_CODES.includes((error as Error).name);
 
-const areSame = (one: Keys, other: Keys): boolean => one.accessKeyId === other.accessKeyId && one.sessionToken === other.sessionToken;
+const areSame = (one: AwsKeys, other: AwsKeys): boolean => one.accessKeyId === other.accessKeyId && one.sessionToken === other.sessionToken;
 
 /** `openChain` creates a new provider chain, which rereads all sources, including files. */
-export function createLogin(openChain: () => FindKeys): Login {
+export function createLogin(openChain: () => AwsKeysProvider): AwsLogin {
   let chain = openChain();
   let renewing: Promise<void> | null = null;
-  const lookAgain = async (): Promise<void> => {
+  const reload = async (): Promise<void> => {
     const next = openChain();
     await next();
     chain = next;
@@ -48,7 +48,7 @@ export function createLogin(openChain: () => FindKeys): Login {
       try {
         // Another call may have reloaded them already.
         if (areSame(await chain(), refused)) {
-          renewing ??= lookAgain().finally(() => {
+          renewing ??= reload().finally(() => {
             renewing = null;
           });
           await renewing;

@@ -2,7 +2,7 @@
 // IDs). The variable may list subnets of several regions, and each region uses those that it has, in the listed order.
 // They must be in one VPC, because the run's security group belongs to one.
 
-import type { LaunchOrder, Refusal } from '../../cloud.ts';
+import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
 import type { CallEc2 } from './calls.ts';
 
 export interface Subnet {
@@ -12,27 +12,32 @@ export interface Subnet {
   readonly free: number;
 }
 
-export interface Network {
+export interface AwsNetwork {
   /** Null means the default VPC. */
   readonly vpcId: string | null;
   /** If empty, EC2 uses the zone's default subnet. */
   readonly subnets: readonly Subnet[];
 }
 
-export const DEFAULT_NETWORK: Network = { vpcId: null, subnets: [] };
+export const DEFAULT_NETWORK: AwsNetwork = { vpcId: null, subnets: [] };
 
 const SUBNET = /^subnet-([0-9a-f]{8}|[0-9a-f]{17})$/;
 
-const refusal = (cause: Refusal['cause'], message: string, hint: string): Refusal => ({ code: 'QUILT_AWS_ORDER', message, hint, cause });
+const requestError = (cause: CloudError['cause'], message: string, hint: string): CloudError => ({
+  code: 'QUILT_AWS_ORDER',
+  message,
+  hint,
+  cause,
+});
 
 /** Returns an error if the variable is malformed. */
-export function subnetIdsFrom(environment: (name: string) => string | undefined): readonly string[] | Refusal {
+export function subnetIdsFrom(environment: (name: string) => string | undefined): readonly string[] | CloudError {
   const ids = (environment('QUILT_AWS_SUBNET') ?? '').split(/[\s,]+/).filter((id) => id !== '');
   if (ids.every((id) => SUBNET.test(id))) return [...new Set(ids)];
-  return refusal('invalid', 'invalid QUILT_AWS_SUBNET', 'use subnet-..., or several separated by commas');
+  return requestError('invalid', 'invalid QUILT_AWS_SUBNET', 'use subnet-..., or several separated by commas');
 }
 
-export type FoundNetwork = { readonly ok: true; readonly value: Network } | { readonly ok: false; readonly refusal: Refusal };
+export type FoundNetwork = { readonly ok: true; readonly value: AwsNetwork } | { readonly ok: false; readonly error: CloudError };
 
 export async function findNetwork(call: CallEc2, region: string, subnetIds: readonly string[]): Promise<FoundNetwork> {
   if (subnetIds.length === 0) return { ok: true, value: DEFAULT_NETWORK };
@@ -41,20 +46,20 @@ export async function findNetwork(call: CallEc2, region: string, subnetIds: read
   if (!found.ok) return found;
   const rows = subnetIds.flatMap((id) => (found.value.Subnets ?? []).find(({ SubnetId }) => SubnetId === id) ?? []);
   const [vpcId = null, ...others] = new Set(rows.map(({ VpcId = '' }) => VpcId));
-  const here = `aws ec2 describe-subnets --region ${region}`;
+  const listCommand = `aws ec2 describe-subnets --region ${region}`;
   if (vpcId === null)
     return {
       ok: false,
-      refusal: refusal(
+      error: requestError(
         'not-found',
         `aws ${region} has none of ${subnetIds.join(', ')}`,
-        `check the subnets in QUILT_AWS_SUBNET; list the existing ones with ${here}`,
+        `check the subnets in QUILT_AWS_SUBNET; list the existing ones with ${listCommand}`,
       ),
     };
   if (others.length > 0)
     return {
       ok: false,
-      refusal: refusal(
+      error: requestError(
         'invalid',
         `the subnets of QUILT_AWS_SUBNET in ${region} are in different VPCs: ${[vpcId, ...others].join(', ')}`,
         'list subnets of a single VPC',
@@ -69,12 +74,12 @@ export async function findNetwork(call: CallEc2, region: string, subnetIds: read
 }
 
 /** Returns an error for each requested zone that has no configured subnet. */
-export function zonesWithoutSubnet({ zones }: LaunchOrder, { subnets }: Network): readonly Refusal[] {
+export function zonesWithoutSubnet({ zones }: CloudLaunchRequest, { subnets }: AwsNetwork): readonly CloudError[] {
   if (subnets.length === 0) return [];
   return zones
     .filter((zone) => !subnets.some((subnet) => subnet.zone === zone))
     .map((zone) =>
-      refusal(
+      requestError(
         'invalid',
         `QUILT_AWS_SUBNET names no subnet in ${zone}`,
         `it has ${subnets.map((subnet) => `${subnet.id} in ${subnet.zone}`).join(', ')}`,

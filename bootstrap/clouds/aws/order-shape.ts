@@ -6,8 +6,8 @@
 // other types, then other markets, because the market matters most to the operator and the zone least.
 
 import { createHash } from 'node:crypto';
-import type { LaunchOrder, Market } from '../../cloud.ts';
-import { marksOf } from './listing.ts';
+import type { CloudLaunchRequest, Market } from '../../cloud.ts';
+import { ec2TagsOf } from './listing.ts';
 import type { Subnet } from './network.ts';
 import type { RunInstancesInput, TagSpecification } from './shapes.ts';
 
@@ -17,7 +17,7 @@ const BATCH = 20;
 export const batchesOf = (count: number): readonly number[] =>
   Array.from({ length: Math.ceil(count / BATCH) }, (_, index) => Math.min(BATCH, count - index * BATCH));
 
-export interface Place {
+export interface Ec2Placement {
   readonly market: Market;
   readonly machineType: string;
   /** Null lets EC2 choose. */
@@ -27,13 +27,16 @@ export interface Place {
 }
 
 /** Returns all allowed placements in order of preference. An empty `subnets` means the default subnets. */
-export function placesOf({ markets, machineTypes, zones }: LaunchOrder, subnets: readonly Subnet[] = []): readonly Place[] {
+export function ec2PlacementsOf(
+  { markets, machineTypes, zones }: CloudLaunchRequest,
+  subnets: readonly Subnet[] = [],
+): readonly Ec2Placement[] {
   const wanted =
     subnets.length === 0 ? (zones.length === 0 ? [{ zone: null }] : zones.map((zone) => ({ zone }))) : subnetsIn(zones, subnets);
   return markets.flatMap((market) => machineTypes.flatMap((machineType) => wanted.map((where) => ({ market, machineType, ...where }))));
 }
 
-function subnetsIn(zones: readonly string[], subnets: readonly Subnet[]): readonly Pick<Place, 'zone' | 'subnetId'>[] {
+function subnetsIn(zones: readonly string[], subnets: readonly Subnet[]): readonly Pick<Ec2Placement, 'zone' | 'subnetId'>[] {
   const wanted = zones.length === 0 ? subnets : zones.flatMap((zone) => subnets.filter((subnet) => subnet.zone === zone));
   return wanted.map(({ id, zone }) => ({ zone, subnetId: id }));
 }
@@ -42,10 +45,15 @@ function subnetsIn(zones: readonly string[], subnets: readonly Subnet[]): readon
  * Returns 64 characters, the maximum that EC2 allows. `size` is included because the remainder of a partly filled batch
  * is a different call.
  */
-export function clientTokenOf({ runId, orderId, region }: LaunchOrder, batchIndex: number, place: Place, size: number): string {
-  const where = place.subnetId ?? place.zone ?? '';
-  const words = [runId, orderId, region, batchIndex, place.market, place.machineType, where, size];
-  return createHash('sha256').update(JSON.stringify(words)).digest('hex');
+export function clientTokenOf(
+  { runId, orderId, region }: CloudLaunchRequest,
+  batchIndex: number,
+  placement: Ec2Placement,
+  size: number,
+): string {
+  const where = placement.subnetId ?? placement.zone ?? '';
+  const parts = [runId, orderId, region, batchIndex, placement.market, placement.machineType, where, size];
+  return createHash('sha256').update(JSON.stringify(parts)).digest('hex');
 }
 
 /** Debian 12, from Debian's public SSM parameter, which EC2 resolves at launch. */
@@ -79,18 +87,24 @@ const SPOT = {
 const IDLE_TCP = { ConnectionTrackingSpecification: { TcpEstablishedTimeout: 432_000 } } as const;
 const isRecentGeneration = (machineType: string): boolean => Number(/^[a-z]+(\d+)/.exec(machineType)?.[1]) >= 6;
 
-export function requestOf(order: LaunchOrder, place: Place, groupId: string | null, token: string, size: number): RunInstancesInput {
-  const { userData, image, address } = order;
-  const marks = marksOf(order);
-  const marked: readonly TagSpecification[] = [
-    { ResourceType: 'instance', Tags: marks },
-    { ResourceType: 'volume', Tags: marks },
-    ...(place.market === 'spot' ? [{ ResourceType: 'spot-instances-request' as const, Tags: marks }] : []),
+export function buildRunInstancesInput(
+  request: CloudLaunchRequest,
+  placement: Ec2Placement,
+  groupId: string | null,
+  token: string,
+  size: number,
+): RunInstancesInput {
+  const { userData, image, address } = request;
+  const tags = ec2TagsOf(request);
+  const tagSpecifications: readonly TagSpecification[] = [
+    { ResourceType: 'instance', Tags: tags },
+    { ResourceType: 'volume', Tags: tags },
+    ...(placement.market === 'spot' ? [{ ResourceType: 'spot-instances-request' as const, Tags: tags }] : []),
   ];
   return {
     ClientToken: token,
-    ImageId: imageOf(image, place.machineType),
-    InstanceType: place.machineType,
+    ImageId: imageOf(image, placement.machineType),
+    InstanceType: placement.machineType,
     // Accept a partial batch. The remainder goes to the next placement.
     MinCount: 1,
     MaxCount: size,
@@ -105,14 +119,14 @@ export function requestOf(order: LaunchOrder, place: Place, groupId: string | nu
         // never sees a different one.
         AssociatePublicIpAddress: address === 'ephemeral',
         ...(groupId === null ? {} : { Groups: [groupId] }),
-        ...(place.subnetId === undefined ? {} : { SubnetId: place.subnetId }),
-        ...(isRecentGeneration(place.machineType) ? IDLE_TCP : {}),
+        ...(placement.subnetId === undefined ? {} : { SubnetId: placement.subnetId }),
+        ...(isRecentGeneration(placement.machineType) ? IDLE_TCP : {}),
       },
     ],
-    TagSpecifications: marked,
+    TagSpecifications: tagSpecifications,
     // A subnet already determines the zone.
-    ...(place.zone === null || place.subnetId !== undefined ? {} : { Placement: { AvailabilityZone: place.zone } }),
-    ...(isBurstable(place.machineType) ? { CreditSpecification: { CpuCredits: 'unlimited' } } : {}),
-    ...(place.market === 'spot' ? SPOT : {}),
+    ...(placement.zone === null || placement.subnetId !== undefined ? {} : { Placement: { AvailabilityZone: placement.zone } }),
+    ...(isBurstable(placement.machineType) ? { CreditSpecification: { CpuCredits: 'unlimited' } } : {}),
+    ...(placement.market === 'spot' ? SPOT : {}),
   };
 }

@@ -6,9 +6,9 @@
 // permissions, so only roles named quilt-* are allowed. The ARNs have a wildcard partition, so the policy also works in
 // China and GovCloud.
 
-import { MARKS } from '../../cloud.ts';
+import { TAG_KEYS } from '../../cloud.ts';
 
-export type Scope =
+export type PermissionScope =
   /** Any resource: EC2 supports no narrower scope for the action. */
   | 'any'
   /** Resources with the run tag. */
@@ -24,7 +24,7 @@ export type Scope =
 
 export interface PermissionRow {
   readonly action: `${string}:${string}`;
-  readonly scope: Scope;
+  readonly scope: PermissionScope;
   readonly why: string;
 }
 
@@ -67,11 +67,12 @@ interface Statement {
   readonly Condition?: Readonly<Record<string, Readonly<Record<string, string | readonly string[]>>>>;
 }
 
-const actionsOf = (scope: Scope): readonly string[] => permissionRows.filter((row) => row.scope === scope).map(({ action }) => action);
-const MAKING = ['RunInstances', 'CreateSecurityGroup', 'AllocateAddress'];
-const MADE = ['instance', 'volume'];
+const actionsOf = (scope: PermissionScope): readonly string[] =>
+  permissionRows.filter((row) => row.scope === scope).map(({ action }) => action);
+const CREATE_ACTIONS = ['RunInstances', 'CreateSecurityGroup', 'AllocateAddress'];
+const CREATED_RESOURCES = ['instance', 'volume'];
 /** Existing resources that a launch uses. The last ones apply only if the launch template refers to them. */
-const USED = [
+const USED_RESOURCES = [
   'image',
   'network-interface',
   'security-group',
@@ -87,7 +88,7 @@ const arnsOf = (kinds: readonly string[]): readonly string[] => kinds.map((kind)
 
 /** Returns the statements of the IAM policy. */
 function policyStatements(): readonly Statement[] {
-  const hasMark = (where: 'RequestTag' | 'ResourceTag') => ({ Null: { [`aws:${where}/${MARKS.run}`]: 'false' } });
+  const hasRunTag = (where: 'RequestTag' | 'ResourceTag') => ({ Null: { [`aws:${where}/${TAG_KEYS.run}`]: 'false' } });
   return [
     { Sid: 'Any', Effect: 'Allow', Action: actionsOf('any'), Resource: '*' },
     { Sid: 'Image', Effect: 'Allow', Action: actionsOf('public-parameters'), Resource: 'arn:*:ssm:*::parameter/aws/service/*' },
@@ -95,16 +96,16 @@ function policyStatements(): readonly Statement[] {
       Sid: 'Make',
       Effect: 'Allow',
       Action: actionsOf('marking'),
-      Resource: arnsOf(MADE),
-      Condition: hasMark('RequestTag'),
+      Resource: arnsOf(CREATED_RESOURCES),
+      Condition: hasRunTag('RequestTag'),
     },
-    { Sid: 'MakeWith', Effect: 'Allow', Action: actionsOf('marking'), Resource: arnsOf(USED).map(publicImages) },
+    { Sid: 'MakeWith', Effect: 'Allow', Action: actionsOf('marking'), Resource: arnsOf(USED_RESOURCES).map(publicImages) },
     {
       Sid: 'Mark',
       Effect: 'Allow',
       Action: actionsOf('while-making'),
       Resource: '*',
-      Condition: { StringEquals: { 'ec2:CreateAction': MAKING } },
+      Condition: { StringEquals: { 'ec2:CreateAction': CREATE_ACTIONS } },
     },
     {
       Sid: 'RoleOfMachines',
@@ -113,7 +114,7 @@ function policyStatements(): readonly Statement[] {
       Resource: 'arn:*:iam::*:role/quilt-*',
       Condition: { StringEquals: { 'iam:PassedToService': ['ec2.amazonaws.com', 'ec2.amazonaws.com.cn'] } },
     },
-    { Sid: 'Marked', Effect: 'Allow', Action: actionsOf('marked'), Resource: '*', Condition: hasMark('ResourceTag') },
+    { Sid: 'Marked', Effect: 'Allow', Action: actionsOf('marked'), Resource: '*', Condition: hasRunTag('ResourceTag') },
   ];
 }
 

@@ -4,7 +4,7 @@
 // lines are kept. Columns are found by name, because AWS adds new ones.
 
 import { fail, ok, type Problem, type Result } from '../../../node/base/errors.ts';
-import type { MachinePrice, PublicPrices } from '../../prices/table.ts';
+import type { InstancePrice, PublicPrices } from '../../prices/table.ts';
 import { isRegion } from './partitions.ts';
 
 const HOST = 'https://pricing.us-east-1.amazonaws.com';
@@ -14,7 +14,7 @@ const BYTES_MAX = 4e9;
 const READ_MS_MAX = 15 * 60_000;
 /** Far longer than any real line. A response without line breaks is not a price list. */
 const LINE_LENGTH_MAX = 100_000;
-const ABOUT_LINES_MAX = 20;
+const METADATA_LINES_MAX = 20;
 
 export interface PriceListInit {
   readonly region: string;
@@ -26,22 +26,22 @@ type Rate = (column: string) => string;
 
 /** Fails with QUILT_PRICE_LIST. Egress and address prices come from separate files, and are omitted if those cannot be read. */
 export async function readPriceList({ region, environment }: PriceListInit): Promise<Result<PublicPrices>> {
-  if (!isRegion(region)) return fail(broken(`${region} is not an AWS region`));
+  if (!isRegion(region)) return fail(priceListProblem(`${region} is not an AWS region`));
   const origin = environment('AWS_ENDPOINT_URL_PRICING') ?? environment('AWS_ENDPOINT_URL') ?? HOST;
   const urlOf = (service: string): string => `${origin.replace(/\/+$/, '')}/offers/v1.0/aws/${service}/current/${region}/index.csv`;
-  const machines = new Map<string, MachinePrice>();
+  const machines = new Map<string, InstancePrice>();
   let diskUsdPerGBMonth: number | undefined;
   const listed = await readRates(urlOf('AmazonEC2'), (rate, usd) => {
-    if (USAGE.disk.test(rate('usageType'))) diskUsdPerGBMonth = dearer(diskUsdPerGBMonth, usd);
+    if (USAGE.disk.test(rate('usageType'))) diskUsdPerGBMonth = higherPrice(diskUsdPerGBMonth, usd);
     const machine = machineOf(rate, region, usd);
     if (machine === null) return;
     const known = machines.get(machine.machineType);
     if (known === undefined || known.onDemandUsdPerHour < usd) machines.set(machine.machineType, machine);
   });
   if (!listed.ok) return listed;
-  if (machines.size === 0) return fail(broken(`the list for ${region} has no instance types`));
-  const addressUsdPerHour = await dearestRate(urlOf('AmazonVPC'), USAGE.address);
-  const egressUsdPerGB = await dearestRate(urlOf('AWSDataTransfer'), USAGE.egress);
+  if (machines.size === 0) return fail(priceListProblem(`the list for ${region} has no instance types`));
+  const addressUsdPerHour = await highestRate(urlOf('AmazonVPC'), USAGE.address);
+  const egressUsdPerGB = await highestRate(urlOf('AWSDataTransfer'), USAGE.egress);
   return ok({
     asOf: listed.value,
     machines: [...machines.values()],
@@ -60,18 +60,18 @@ const USAGE = {
   egress: /^([A-Z0-9]+-)?DataTransfer-Out-Bytes$/,
 } as const;
 
-const dearer = (known: number | undefined, usd: number): number => Math.max(known ?? 0, usd);
+const higherPrice = (known: number | undefined, usd: number): number => Math.max(known ?? 0, usd);
 
-async function dearestRate(url: string, usage: RegExp): Promise<number | undefined> {
-  let dearest: number | undefined;
+async function highestRate(url: string, usage: RegExp): Promise<number | undefined> {
+  let highest: number | undefined;
   const read = await readRates(url, (rate, usd) => {
-    if (usage.test(rate('usageType'))) dearest = dearer(dearest, usd);
+    if (usage.test(rate('usageType'))) highest = higherPrice(highest, usd);
   });
-  return read.ok ? dearest : undefined;
+  return read.ok ? highest : undefined;
 }
 
 /** Accepts only plain Linux rates with shared tenancy. Dedicated tenancy, preinstalled software and reservations cost more. */
-function machineOf(rate: Rate, region: string, usd: number): MachinePrice | null {
+function machineOf(rate: Rate, region: string, usd: number): InstancePrice | null {
   if (!USAGE.machine.test(rate('usageType')) || rate('Operating System') !== 'Linux' || rate('Tenancy') !== 'Shared') return null;
   if (rate('Pre Installed S/W') !== 'NA' || rate('CapacityStatus') !== 'Used' || rate('Unit') !== 'Hrs') return null;
   const [vcpus, memoryGiB] = [rate('vCPU'), rate('Memory')].map((text) => Number.parseFloat(text.replaceAll(',', '')));
@@ -98,7 +98,7 @@ async function readRates(url: string, onRate: (rate: Rate, usd: number) => void)
       const fields = fieldsOf(line);
       if (fields[0] === 'Publication Date') asOf = fields[1]?.slice(0, 10) ?? '';
       if (fields[0] === 'SKU') columns = new Map(fields.map((name, index) => [name.toLowerCase(), index]));
-      else if (lineCount > ABOUT_LINES_MAX) throw new Error('the response is not a price list');
+      else if (lineCount > METADATA_LINES_MAX) throw new Error('the response is not a price list');
       return;
     }
     // Nine in ten lines are reservations, so skip them before parsing.
@@ -110,17 +110,17 @@ async function readRates(url: string, onRate: (rate: Rate, usd: number) => void)
     if (rate('TermType') === 'OnDemand' && rate('Currency') === 'USD' && usd > 0) onRate(rate, usd);
   };
   try {
-    const answer = await fetch(url, { redirect: 'error', signal: AbortSignal.timeout(READ_MS_MAX) });
-    if (!answer.ok || answer.body === null) {
-      await answer.body?.cancel();
-      return fail(broken(`${url} returned status ${answer.status}`));
+    const response = await fetch(url, { redirect: 'error', signal: AbortSignal.timeout(READ_MS_MAX) });
+    if (!response.ok || response.body === null) {
+      await response.body?.cancel();
+      return fail(priceListProblem(`${url} returned status ${response.status}`));
     }
-    await readLines(answer.body, onLine);
+    await readLines(response.body, onLine);
   } catch (error) {
     const { message, cause } = error as Error;
-    return fail(broken(`${url}: ${cause instanceof Error ? cause.message : message}`));
+    return fail(priceListProblem(`${url}: ${cause instanceof Error ? cause.message : message}`));
   }
-  return /^\d{4}-\d\d-\d\d$/.test(asOf) && columns !== null ? ok(asOf) : fail(broken(`${url} is not a price list`));
+  return /^\d{4}-\d\d-\d\d$/.test(asOf) && columns !== null ? ok(asOf) : fail(priceListProblem(`${url} is not a price list`));
 }
 
 /** Assumes that no field contains a line break. */
@@ -143,7 +143,7 @@ async function readLines(body: ReadableStream<Uint8Array>, onLine: (line: string
 const fieldsOf = (line: string): string[] =>
   [...line.matchAll(/(?:^|,)(?:"((?:[^"]|"")*)"|([^,"\r]*))/g)].map(([, quoted, plain = '']) => quoted?.replaceAll('""', '"') ?? plain);
 
-const broken = (message: string): Problem => ({
+const priceListProblem = (message: string): Problem => ({
   code: 'QUILT_PRICE_LIST',
   message: `aws price list: ${message}`,
   hint: 'estimates use the previous prices; `quilt-swarm prices` shows them and their age',

@@ -3,19 +3,19 @@
 // Query API. The table also covers Node's network errors and the SDK's credential errors. An unknown code is shown
 // unchanged.
 
-import type { Refusal, RefusalCause } from '../../cloud.ts';
+import type { CloudError, CloudErrorCause } from '../../cloud.ts';
 
 interface Row {
   readonly codes: readonly string[];
-  readonly cause: RefusalCause;
+  readonly cause: CloudErrorCause;
   readonly hint: string;
 }
 
-const ANOTHER_PLACE = 'list more zones or instance types in --on, or use the other market';
-const RAISE = 'request a higher quota in the Service Quotas console of the region, or launch fewer instances';
-const RENEW = 'renew the credentials (for single sign-on: aws sso login) and try again';
+const CAPACITY_HINT = 'list more zones or instance types in --on, or use the other market';
+const QUOTA_HINT = 'request a higher quota in the Service Quotas console of the region, or launch fewer instances';
+const RENEW_HINT = 'renew the credentials (for single sign-on: aws sso login) and try again';
 
-const OPT_IN =
+const OPT_IN_HINT =
   'the region may need to be enabled for the account (aws account enable-region), and then only accepts session tokens from its regional STS endpoint (AWS_STS_REGIONAL_ENDPOINTS=regional)';
 /** Termination reason for a failure that EC2 attributes to the client. */
 const CLIENT_FAULT = 'Client.InternalError';
@@ -27,9 +27,9 @@ export const NO_GROUP = ['InvalidGroup.NotFound', 'InvalidGroupId.NotFound', 'In
 
 /** The request needs the default VPC, and the region has none. */
 export const NO_NETWORK = ['VPCIdNotSpecified', 'DefaultVpcDoesNotExist', 'MissingInput'];
-export const NAME_A_SUBNET = 'set QUILT_AWS_SUBNET=subnet-..., or create a default VPC: aws ec2 create-default-vpc';
+export const SUBNET_HINT = 'set QUILT_AWS_SUBNET=subnet-..., or create a default VPC: aws ec2 create-default-vpc';
 
-export const refusalRows: readonly Row[] = [
+export const ec2ErrorRows: readonly Row[] = [
   // EC2 returns most of these with HTTP 500 or 503. They are matched by code, because a retry does not help.
   {
     codes: [
@@ -38,34 +38,34 @@ export const refusalRows: readonly Row[] = [
       ...['InsufficientAddressCapacity', 'InsufficientFreeAddressesInSubnet', 'UnfulfillableCapacity', 'SpotMaxPriceTooLow'],
     ],
     cause: 'capacity',
-    hint: ANOTHER_PLACE,
+    hint: CAPACITY_HINT,
   },
   {
     codes: ['VolumeTypeNotAvailableInZone'],
     cause: 'capacity',
-    hint: `the zone lacks the volume type that the image or launch template requires: ${ANOTHER_PLACE}`,
+    hint: `the zone lacks the volume type that the image or launch template requires: ${CAPACITY_HINT}`,
   },
   {
     codes: ['ReservationCapacityExceeded'],
     cause: 'capacity',
-    hint: `the capacity reservation of the launch template is full: enlarge it, or ${ANOTHER_PLACE}`,
+    hint: `the capacity reservation of the launch template is full: enlarge it, or ${CAPACITY_HINT}`,
   },
   {
     codes: ['Unsupported', 'InstanceTypeNotSupported'],
     cause: 'capacity',
-    hint: `the zone does not offer the instance type: ${ANOTHER_PLACE}`,
+    hint: `the zone does not offer the instance type: ${CAPACITY_HINT}`,
   },
   {
     codes: ['VcpuLimitExceeded', 'InstanceLimitExceeded', 'MaxSpotInstanceCountExceeded', 'SpotInstanceCountLimitExceeded'],
     cause: 'quota',
-    hint: RAISE,
+    hint: QUOTA_HINT,
   },
   {
     codes: ['AddressLimitExceeded'],
     cause: 'quota',
     hint: 'release Elastic IP addresses, or request a higher quota in the Service Quotas console',
   },
-  { codes: ['VolumeLimitExceeded', 'SecurityGroupLimitExceeded', 'NetworkInterfaceLimitExceeded'], cause: 'quota', hint: RAISE },
+  { codes: ['VolumeLimitExceeded', 'SecurityGroupLimitExceeded', 'NetworkInterfaceLimitExceeded'], cause: 'quota', hint: QUOTA_HINT },
   {
     codes: [
       'RequestLimitExceeded',
@@ -91,13 +91,13 @@ export const refusalRows: readonly Row[] = [
   {
     codes: ['RequestExpired', 'RequestTimeTooSkewed', 'InvalidSignatureException'],
     cause: 'credentials',
-    hint: `set this computer's clock (NTP), or ${RENEW}`,
+    hint: `set this computer's clock (NTP), or ${RENEW_HINT}`,
   },
-  { codes: ['ExpiredToken', 'ExpiredTokenException', 'TokenRefreshRequired'], cause: 'credentials', hint: RENEW },
+  { codes: ['ExpiredToken', 'ExpiredTokenException', 'TokenRefreshRequired'], cause: 'credentials', hint: RENEW_HINT },
   {
     codes: ['AuthFailure', 'InvalidClientTokenId', 'UnrecognizedClientException', 'SignatureDoesNotMatch', 'MissingAuthenticationToken'],
     cause: 'credentials',
-    hint: `check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE; if they work in other regions, ${OPT_IN}`,
+    hint: `check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE; if they work in other regions, ${OPT_IN_HINT}`,
   },
   {
     codes: ['CredentialsProviderError', 'TokenProviderError', 'ProcessCredentialsError'],
@@ -117,7 +117,7 @@ export const refusalRows: readonly Row[] = [
   {
     codes: ['OptInRequired', 'PendingVerification', 'Blocked'],
     cause: 'permission',
-    hint: `the account may not use this region or EC2 yet: ${OPT_IN}`,
+    hint: `the account may not use this region or EC2 yet: ${OPT_IN_HINT}`,
   },
   {
     codes: ['OperationNotPermitted'],
@@ -175,7 +175,7 @@ export const refusalRows: readonly Row[] = [
   {
     codes: NO_NETWORK,
     cause: 'invalid',
-    hint: `the region has no default VPC: ${NAME_A_SUBNET}`,
+    hint: `the region has no default VPC: ${SUBNET_HINT}`,
   },
   {
     codes: ['IdempotentParameterMismatch', 'IdempotentInstanceTerminated'],
@@ -204,35 +204,35 @@ export const refusalRows: readonly Row[] = [
   },
 ];
 
-const rowByCode: ReadonlyMap<string, Row> = new Map(refusalRows.flatMap((row) => row.codes.map((code) => [code, row] as const)));
+const rowByCode: ReadonlyMap<string, Row> = new Map(ec2ErrorRows.flatMap((row) => row.codes.map((code) => [code, row] as const)));
 /** Patterns for codes that are not in the table. Invalid IDs and parameters would fail again on a retry. */
-const FORMS: readonly (readonly [RegExp, RefusalCause, string | null])[] = [
-  [/^Insufficient/, 'capacity', ANOTHER_PLACE],
-  [/LimitExceeded$/, 'quota', RAISE],
+const CODE_PATTERNS: readonly (readonly [RegExp, CloudErrorCause, string | null])[] = [
+  [/^Insufficient/, 'capacity', CAPACITY_HINT],
+  [/LimitExceeded$/, 'quota', QUOTA_HINT],
   [/^(Client\.|Invalid|Missing|Unknown|Malformed|Unsupported)/, 'invalid', null],
 ];
 /** Clock skew above which AWS rejects signatures. */
 const SKEW_MS_MAX = 5 * 60_000;
 
 /** A `CloudError` with the EC2 error code. */
-export interface Ec2Refusal extends Refusal {
-  readonly vendorCode: string;
+export interface Ec2Error extends CloudError {
+  readonly providerCode: string;
   /** True for HTTP 500, 502, 503 or 504 without a known EC2 code. A retry may succeed. */
-  readonly isPassing: boolean;
+  readonly isTransient: boolean;
 }
 
 /** EC2 has no dedicated code for this error. */
-const NO_PROFILE =
+const NO_PROFILE_HINT =
   'the profile in QUILT_AWS_INSTANCE_PROFILE does not exist in this account, or was only just created: check with aws iam list-instance-profiles';
 
 /** No user policy can override an organization's explicit deny. */
-const DENIED =
+const DENIED_HINT =
   'a policy explicitly denies this: usually an organization policy that requires tags (QUILT_AWS_TAGS=NAME=VALUE,...) or restricts regions or instance types';
-const FOREIGN = 'another server responded instead of EC2: check for a proxy or firewall, and check AWS_ENDPOINT_URL_EC2';
+const NOT_EC2_HINT = 'another server responded instead of EC2: check for a proxy or firewall, and check AWS_ENDPOINT_URL_EC2';
 /** Matches the SDK's messages for a response that is not in the API's format. */
-const NOT_OF_EC2 = /\$response|Deserialization error/;
+const NOT_EC2_RESPONSE = /\$response|Deserialization error/;
 
-const PASSING = [500, 502, 503, 504];
+const TRANSIENT_STATUSES = [500, 502, 503, 504];
 
 interface ErrorLike {
   readonly name?: string;
@@ -246,14 +246,14 @@ interface ErrorLike {
  * Converts a termination reason (StateReason.Code) to a code in the table. The Client prefix is kept where the bare
  * code would blame EC2 or is unknown.
  */
-export function nameOfReason(code: string): string {
+export function codeOfStateReason(code: string): string {
   const name = code.replace(/^(Server|Client)\./, '');
   const isKnown = rowByCode.has(name) && rowByCode.get(name)?.cause !== 'vendor';
   return code.startsWith('Client.') && !isKnown ? code : name;
 }
 
 /** Returns the AWS error code, or the system error code for a network error. */
-export function codeOf(error: unknown): string {
+export function awsErrorCodeOf(error: unknown): string {
   const { name = 'Error', code } = error as ErrorLike;
   return !rowByCode.has(name) && code !== undefined && rowByCode.has(code) ? code : name;
 }
@@ -262,25 +262,25 @@ export function codeOf(error: unknown): string {
  * Converts an SDK error for `action`. The local time `wallNowMs` is compared with the response's Date header to
  * distinguish clock skew from bad credentials.
  */
-export function refusalOf(action: string, error: unknown, wallNowMs: number): Ec2Refusal {
-  const vendorCode = codeOf(error);
+export function toEc2Error(action: string, error: unknown, wallNowMs: number): Ec2Error {
+  const providerCode = awsErrorCodeOf(error);
   const { message = '', $metadata, $response } = error as ErrorLike;
   const status = $metadata?.httpStatusCode ?? $response?.statusCode ?? 0;
-  const isPassing = !rowByCode.has(vendorCode) && PASSING.includes(status);
-  const row = rowByCode.get(vendorCode) ?? (isPassing ? rowByCode.get('InternalError') : undefined);
-  const [, formCause = 'vendor', formHint = null] = FORMS.find(([form]) => form.test(vendorCode)) ?? [];
+  const isTransient = !rowByCode.has(providerCode) && TRANSIENT_STATUSES.includes(status);
+  const row = rowByCode.get(providerCode) ?? (isTransient ? rowByCode.get('InternalError') : undefined);
+  const [, formCause = 'vendor', formHint = null] = CODE_PATTERNS.find(([form]) => form.test(providerCode)) ?? [];
   const cause = row?.cause ?? formCause;
-  const unknown = /iamInstanceProfile/.test(message) ? NO_PROFILE : 'look up the code in "Error codes for the Amazon EC2 API"';
-  const isForeign = NOT_OF_EC2.test(message);
-  const hint = isForeign ? FOREIGN : /explicit deny/.test(message) ? DENIED : (row?.hint ?? formHint ?? unknown);
-  const refusal = { code: `QUILT_AWS_${cause.replace('-', '_').toUpperCase()}` as const, vendorCode, cause, isPassing };
-  const name = isPassing ? `HTTP ${status}` : vendorCode;
-  const said = `aws ${action}: ${name}: ${isForeign ? 'the response is not from EC2' : message.slice(0, 500)}`;
+  const unknown = /iamInstanceProfile/.test(message) ? NO_PROFILE_HINT : 'look up the code in "Error codes for the Amazon EC2 API"';
+  const isForeign = NOT_EC2_RESPONSE.test(message);
+  const hint = isForeign ? NOT_EC2_HINT : /explicit deny/.test(message) ? DENIED_HINT : (row?.hint ?? formHint ?? unknown);
+  const base = { code: `QUILT_AWS_${cause.replace('-', '_').toUpperCase()}` as const, providerCode, cause, isTransient };
+  const name = isTransient ? `HTTP ${status}` : providerCode;
+  const text = `aws ${action}: ${name}: ${isForeign ? 'the response is not from EC2' : message.slice(0, 500)}`;
   const skewMs = cause === 'credentials' ? wallNowMs - Date.parse($response?.headers?.date ?? '') : 0;
-  if (Number.isNaN(skewMs)) return { ...refusal, message: said, hint };
+  if (Number.isNaN(skewMs)) return { ...base, message: text, hint };
   // EC2 also returns RequestExpired for expired credentials.
-  if (Math.abs(skewMs) <= SKEW_MS_MAX) return { ...refusal, message: said, hint: vendorCode === 'RequestExpired' ? RENEW : hint };
+  if (Math.abs(skewMs) <= SKEW_MS_MAX) return { ...base, message: text, hint: providerCode === 'RequestExpired' ? RENEW_HINT : hint };
   const seconds = Math.round(Math.abs(skewMs) / 1000);
   const wrongClock = `this computer's clock is ${seconds} s ${skewMs > 0 ? 'ahead of' : 'behind'} AWS's`;
-  return { ...refusal, message: `${said}; ${wrongClock}`, hint: "set this computer's clock (NTP) and try again" };
+  return { ...base, message: `${text}; ${wrongClock}`, hint: "set this computer's clock (NTP) and try again" };
 }

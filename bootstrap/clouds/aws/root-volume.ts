@@ -2,10 +2,10 @@
 // in the launch template is never overridden, because a mapping in the request would replace its settings, such as
 // encryption.
 
-import type { LaunchOrder } from '../../cloud.ts';
+import type { CloudLaunchRequest } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
-import type { Answer, CallEc2 } from './calls.ts';
-import { type OperatorExtras, templateDataOf } from './operator-extras.ts';
+import type { CallEc2, Ec2Result } from './calls.ts';
+import { type AwsLaunchSettings, templateDataOf } from './operator-extras.ts';
 import type { BlockDevice } from './shapes.ts';
 
 interface RootDevice {
@@ -16,24 +16,28 @@ interface RootDevice {
 /** The root device of Debian's images. */
 const DEFAULT_ROOT: RootDevice = { name: '/dev/xvda', sizeGB: 8 };
 
-const refused = (message: string, hint: string): Answer<never> => ({
+const invalid = (message: string, hint: string): Ec2Result<never> => ({
   ok: false,
-  refusal: { code: 'QUILT_AWS_ORDER', message, hint, cause: 'invalid', vendorCode: '', isPassing: false },
+  error: { code: 'QUILT_AWS_ORDER', message, hint, cause: 'invalid', providerCode: '', isTransient: false },
 });
 
 /** The mapping to send with RunInstances, or null if none is needed. */
-export async function rootVolumeFor(call: CallEc2, order: LaunchOrder, extras: OperatorExtras): Promise<Answer<BlockDevice | null>> {
-  const neededGB = bootDiskGB(order.dataGB, 0);
+export async function rootVolumeFor(
+  call: CallEc2,
+  request: CloudLaunchRequest,
+  settings: AwsLaunchSettings,
+): Promise<Ec2Result<BlockDevice | null>> {
+  const neededGB = bootDiskGB(request.dataGB, 0);
   if (neededGB <= DEFAULT_ROOT.sizeGB) return { ok: true, value: null };
-  const root = await rootDeviceOf(call, order.image, neededGB);
+  const root = await rootDeviceOf(call, request.image, neededGB);
   if (!root.ok) return root;
-  const template = extras.LaunchTemplate === undefined ? null : await templateDataOf(call, extras.LaunchTemplate);
+  const template = settings.LaunchTemplate === undefined ? null : await templateDataOf(call, settings.LaunchTemplate);
   if (template?.ok === false) return template;
   const fixed = template?.value.BlockDeviceMappings?.find(({ DeviceName }) => DeviceName === root.value.name);
   const sizeGB = fixed?.Ebs?.VolumeSize ?? root.value.sizeGB;
   if (sizeGB >= neededGB) return { ok: true, value: null };
   if (fixed !== undefined) {
-    return refused(
+    return invalid(
       `the launch template of QUILT_AWS_LAUNCH_TEMPLATE has a root volume of ${sizeGB} GB, but this run needs ${neededGB} GB`,
       'create a template version with a larger root volume, and set QUILT_AWS_LAUNCH_TEMPLATE=NAME:VERSION',
     );
@@ -41,14 +45,14 @@ export async function rootVolumeFor(call: CallEc2, order: LaunchOrder, extras: O
   return { ok: true, value: { DeviceName: root.value.name, Ebs: { VolumeSize: neededGB, VolumeType: 'gp3', DeleteOnTermination: true } } };
 }
 
-async function rootDeviceOf(call: CallEc2, image: string | null, neededGB: number): Promise<Answer<RootDevice>> {
+async function rootDeviceOf(call: CallEc2, image: string | null, neededGB: number): Promise<Ec2Result<RootDevice>> {
   if (image === null) return { ok: true, value: DEFAULT_ROOT };
   const found = image.startsWith('ami-') ? await call('DescribeImages', { ImageIds: [image] }) : null;
   if (found?.ok === false) return found;
   const { RootDeviceName: name, BlockDeviceMappings = [] } = found?.value.Images?.[0] ?? {};
   if (name === undefined) {
     const message = `this run needs a root volume of ${neededGB} GB, but the root device of image ${image} is unknown`;
-    return refused(message, 'specify the image by its ID: --image ami-...');
+    return invalid(message, 'specify the image by its ID: --image ami-...');
   }
   return { ok: true, value: { name, sizeGB: BlockDeviceMappings.find(({ DeviceName }) => DeviceName === name)?.Ebs?.VolumeSize ?? 0 } };
 }

@@ -6,36 +6,36 @@
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { proxySettings } from '../../../node/base/proxy-settings.ts';
 import type { CloudComponents } from '../../cloud.ts';
-import { createLogin, type FindKeys, isOfKeys, type Keys, type Login } from './login.ts';
-import type { OnVendorTime, SendToEc2 } from './shapes.ts';
+import { type AwsKeys, type AwsKeysProvider, type AwsLogin, createLogin, isCredentialError } from './login.ts';
+import type { OnProviderTime, SendToEc2 } from './shapes.ts';
 
-export interface SdkInit extends Pick<CloudComponents, 'environment' | 'askLine'> {
+export interface SdkInit extends Pick<CloudComponents, 'environment' | 'prompt'> {
   readonly region: string;
   /** A login from `openLogin`. By default the client creates one. */
-  readonly login?: Login;
-  readonly onVendorTime?: OnVendorTime;
+  readonly login?: AwsLogin;
+  readonly onProviderTime?: OnProviderTime;
   /** Timeout for a complete response. */
-  readonly answerMsMax?: number;
+  readonly responseMsMax?: number;
 }
 
 /** Timeouts that detect a dead peer. EC2 responds to a RunInstances batch within seconds. */
 const CONNECT_MS = 10_000;
 const REQUEST_MS = 60_000;
 
-interface Answered {
+interface HandlerOutput {
   readonly response?: { readonly headers?: Readonly<Record<string, string | undefined>> };
 }
-type Handler = (request: unknown) => Promise<Answered>;
+type Handler = (request: unknown) => Promise<HandlerOutput>;
 
 /** The part of the SDK that is used: a regional client, and a command class per action. */
-interface Library {
+interface AwsSdk {
   readonly EC2Client: new (
     config: object,
   ) => {
     send(command: unknown): Promise<unknown>;
     readonly middlewareStack: { add(middleware: (next: Handler) => Handler, options: object): void };
     readonly config: {
-      credentials(): Promise<Keys>;
+      credentials(): Promise<AwsKeys>;
       /** Returns the @smithy/core signer for a service's signing name. */
       signer(scheme: never): Promise<{ sign(request: never): Promise<{ readonly headers: Readonly<Record<string, string>> }> }>;
     };
@@ -44,24 +44,24 @@ interface Library {
 }
 
 /** Fails with QUILT_AWS_LIBRARY. */
-export async function loadLibrary(): Promise<Result<Library>> {
+export async function loadAwsSdk(): Promise<Result<AwsSdk>> {
   try {
     const library = await import('@aws-sdk/client-ec2');
-    return ok({ EC2Client: library.EC2Client as unknown as Library['EC2Client'], commands: library as unknown as Library['commands'] });
+    return ok({ EC2Client: library.EC2Client as unknown as AwsSdk['EC2Client'], commands: library as unknown as AwsSdk['commands'] });
   } catch (error) {
     const message = `aws: cannot load the AWS SDK: ${(error as Error).message}`;
     return fail({ code: 'QUILT_AWS_LIBRARY', message, hint: 'install @aws-sdk/client-ec2 next to quilt-swarm' });
   }
 }
 
-export interface Client {
+export interface AwsClient {
   readonly send: SendToEc2;
   /** Returns the headers of a POST to another service in the region, signed with the same credentials. */
   sign(service: string, url: URL, body: string): Promise<Readonly<Record<string, string>>>;
 }
 
 /** Trims the values, because a key pasted into CI settings often ends in a line break. */
-function keysIn(environment: SdkInit['environment']): (Keys & { readonly secretAccessKey: string }) | null {
+function keysIn(environment: SdkInit['environment']): (AwsKeys & { readonly secretAccessKey: string }) | null {
   const [accessKeyId, secretAccessKey, sessionToken] = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN'].map((name) =>
     environment(name)?.trim(),
   );
@@ -69,16 +69,18 @@ function keysIn(environment: SdkInit['environment']): (Keys & { readonly secretA
   return { accessKeyId, secretAccessKey, ...(sessionToken === undefined ? {} : { sessionToken }) };
 }
 
-export function openLogin({ EC2Client }: Library, { environment, askLine, region }: SdkInit): Login {
+export function openLogin({ EC2Client }: AwsSdk, { environment, prompt, region }: SdkInit): AwsLogin {
   const keys = keysIn(environment);
   if (keys !== null) return createLogin(() => async () => keys);
   const requestHandler = handlerOf(environment, REQUEST_MS);
-  const mfaCodeProvider = (device: string): Promise<string> => askCode(device, askLine);
+  const mfaCodeProvider = (device: string): Promise<string> => promptMfaCode(device, prompt);
   // The client passes the last two options on to the SDK's credential chain.
-  return createLogin((): FindKeys => new EC2Client({ region, requestHandler, mfaCodeProvider, ignoreCache: true }).config.credentials);
+  return createLogin(
+    (): AwsKeysProvider => new EC2Client({ region, requestHandler, mfaCodeProvider, ignoreCache: true }).config.credentials,
+  );
 }
 
-async function askCode(device: string, askLine: CloudComponents['askLine']): Promise<string> {
+async function promptMfaCode(device: string, askLine: CloudComponents['prompt']): Promise<string> {
   const code = await askLine?.(`MFA code for ${device}: `);
   if (code !== undefined && code !== null) return code.trim();
   throw Object.assign(new Error(`the profile requires an MFA code for ${device}, but there is no terminal to prompt at`), {
@@ -98,26 +100,26 @@ function handlerOf(environment: SdkInit['environment'], answerMsMax: number): ob
   };
 }
 
-export function openClient(library: Library, init: SdkInit): Client {
-  const { environment, region, answerMsMax = REQUEST_MS, login = openLogin(library, init), onVendorTime } = init;
+export function openAwsClient(library: AwsSdk, init: SdkInit): AwsClient {
+  const { environment, region, responseMsMax = REQUEST_MS, login = openLogin(library, init), onProviderTime } = init;
   const endpoint = environment('AWS_ENDPOINT_URL_EC2') ?? environment('AWS_ENDPOINT_URL');
   const client = new library.EC2Client({
     region,
     maxAttempts: 1,
-    requestHandler: handlerOf(environment, answerMsMax),
+    requestHandler: handlerOf(environment, responseMsMax),
     ...(endpoint === undefined ? {} : { endpoint }),
     // This flag stops the SDK from caching the credentials itself.
     credentials: Object.assign(() => login.keys(), { memoized: true }),
   });
-  const tellTime =
+  const reportServerTime =
     (next: Handler): Handler =>
     async (request) => {
-      const answered = await next(request);
-      const wallMs = Date.parse(answered.response?.headers?.date ?? '');
-      if (!Number.isNaN(wallMs)) onVendorTime?.(wallMs);
-      return answered;
+      const output = await next(request);
+      const wallMs = Date.parse(output.response?.headers?.date ?? '');
+      if (!Number.isNaN(wallMs)) onProviderTime?.(wallMs);
+      return output;
     };
-  client.middlewareStack.add(tellTime, { step: 'deserialize', name: 'tellTime' });
+  client.middlewareStack.add(reportServerTime, { step: 'deserialize', name: 'tellTime' });
   const send = async (name: string, input: unknown): Promise<unknown> => {
     const Command = library.commands[`${name}Command`];
     if (Command === undefined) throw new Error(`the AWS SDK has no ${name}Command`);
@@ -125,7 +127,7 @@ export function openClient(library: Library, init: SdkInit): Client {
     try {
       return await client.send(new Command(input));
     } catch (error) {
-      if (!isOfKeys(error) || !(await login.renew(keys))) throw error;
+      if (!isCredentialError(error) || !(await login.renew(keys))) throw error;
       return client.send(new Command(input));
     }
   };

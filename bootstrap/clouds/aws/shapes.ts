@@ -1,15 +1,15 @@
 // Types for the subset of the EC2 API that the provider uses. The names match the EC2 API reference and the AWS SDK, so
 // the SDK's client satisfies them directly. Only sdk.ts needs the SDK itself.
 
-export interface Tag {
+export interface Ec2Tag {
   readonly Key?: string | undefined;
   readonly Value?: string | undefined;
 }
 export interface TagSpecification {
   readonly ResourceType: 'instance' | 'volume' | 'spot-instances-request' | 'security-group' | 'elastic-ip';
-  readonly Tags: readonly Tag[];
+  readonly Tags: readonly Ec2Tag[];
 }
-export interface Filter {
+export interface Ec2Filter {
   readonly Name: string;
   readonly Values: readonly string[];
 }
@@ -24,31 +24,31 @@ export interface Ec2Instance {
   readonly Placement?: { readonly AvailabilityZone?: string | undefined } | undefined;
   readonly PublicIpAddress?: string | undefined;
   readonly PrivateIpAddress?: string | undefined;
-  readonly Tags?: readonly Tag[] | undefined;
+  readonly Tags?: readonly Ec2Tag[] | undefined;
 }
 export interface SecurityGroup {
   readonly GroupId?: string | undefined;
   readonly GroupName?: string | undefined;
-  readonly Tags?: readonly Tag[] | undefined;
+  readonly Tags?: readonly Ec2Tag[] | undefined;
 }
-export interface Subnet {
+export interface Ec2Subnet {
   readonly SubnetId?: string | undefined;
   readonly VpcId?: string | undefined;
   readonly AvailabilityZone?: string | undefined;
   readonly AvailableIpAddressCount?: number | undefined;
 }
-export interface Address {
+export interface ElasticIp {
   readonly AllocationId?: string | undefined;
   readonly AssociationId?: string | undefined;
   readonly InstanceId?: string | undefined;
   readonly PublicIp?: string | undefined;
-  readonly Tags?: readonly Tag[] | undefined;
+  readonly Tags?: readonly Ec2Tag[] | undefined;
 }
 
 export interface Volume {
   readonly VolumeId?: string | undefined;
   readonly State?: string | undefined;
-  readonly Tags?: readonly Tag[] | undefined;
+  readonly Tags?: readonly Ec2Tag[] | undefined;
 }
 
 /** Exactly one of the two fields is set. */
@@ -74,7 +74,7 @@ export interface BlockDevice {
     | undefined;
 }
 
-export interface Image {
+export interface Ec2Image {
   readonly ImageId?: string | undefined;
   readonly RootDeviceName?: string | undefined;
   readonly BlockDeviceMappings?: readonly BlockDevice[] | undefined;
@@ -143,7 +143,7 @@ export interface IpPermission {
 export interface Ec2Actions {
   RunInstances: { input: RunInstancesInput; output: { readonly Instances?: readonly Ec2Instance[] | undefined } };
   DescribeInstances: {
-    input: Paged & { readonly InstanceIds?: readonly string[]; readonly Filters?: readonly Filter[] };
+    input: Paged & { readonly InstanceIds?: readonly string[]; readonly Filters?: readonly Ec2Filter[] };
     output: Page & { readonly Reservations?: readonly { readonly Instances?: readonly Ec2Instance[] | undefined }[] | undefined };
   };
   TerminateInstances: {
@@ -161,11 +161,11 @@ export interface Ec2Actions {
     output: { readonly GroupId?: string | undefined };
   };
   DescribeSecurityGroups: {
-    input: Paged & { readonly Filters?: readonly Filter[] };
+    input: Paged & { readonly Filters?: readonly Ec2Filter[] };
     output: Page & { readonly SecurityGroups?: readonly SecurityGroup[] | undefined };
   };
   /** The subnets that an operator lists fit in one page. */
-  DescribeSubnets: { input: { readonly Filters: readonly Filter[] }; output: { readonly Subnets?: readonly Subnet[] | undefined } };
+  DescribeSubnets: { input: { readonly Filters: readonly Ec2Filter[] }; output: { readonly Subnets?: readonly Ec2Subnet[] | undefined } };
   DescribeLaunchTemplateVersions: {
     input: { readonly LaunchTemplateId?: string; readonly LaunchTemplateName?: string; readonly Versions: readonly string[] };
     output: {
@@ -181,11 +181,11 @@ export interface Ec2Actions {
   AssociateAddress: { input: { readonly AllocationId: string; readonly InstanceId: string }; output: object };
   /** EC2 does not paginate this action. */
   DescribeAddresses: {
-    input: { readonly Filters?: readonly Filter[] };
-    output: { readonly Addresses?: readonly Address[] | undefined };
+    input: { readonly Filters?: readonly Ec2Filter[] };
+    output: { readonly Addresses?: readonly ElasticIp[] | undefined };
   };
   DescribeVolumes: {
-    input: Paged & { readonly Filters: readonly Filter[] };
+    input: Paged & { readonly Filters: readonly Ec2Filter[] };
     output: Page & { readonly Volumes?: readonly Volume[] | undefined };
   };
   DeleteVolume: { input: { readonly VolumeId: string }; output: object };
@@ -198,7 +198,7 @@ export interface Ec2Actions {
     };
   };
   DescribeInstanceTypeOfferings: {
-    input: Paged & { readonly LocationType: 'availability-zone'; readonly Filters: readonly Filter[] };
+    input: Paged & { readonly LocationType: 'availability-zone'; readonly Filters: readonly Ec2Filter[] };
     output: Page & {
       readonly InstanceTypeOfferings?:
         | readonly { readonly InstanceType?: string | undefined; readonly Location?: string | undefined }[]
@@ -215,7 +215,7 @@ export interface Ec2Actions {
   };
   DescribeImages: {
     input: { readonly ImageIds: readonly string[] };
-    output: { readonly Images?: readonly Image[] | undefined };
+    output: { readonly Images?: readonly Ec2Image[] | undefined };
   };
   DescribeAccountAttributes: {
     input: { readonly AttributeNames: readonly string[] };
@@ -236,6 +236,6 @@ export type ActionName = keyof Ec2Actions;
 export type SendToEc2 = <Name extends ActionName>(name: Name, input: Ec2Actions[Name]['input']) => Promise<Ec2Actions[Name]['output']>;
 
 /** Receives the server time of each EC2 response. */
-export type OnVendorTime = (wallMs: number) => void;
+export type OnProviderTime = (wallMs: number) => void;
 
-export const tagOf = (tags: readonly Tag[] | undefined, key: string): string | undefined => tags?.find((tag) => tag.Key === key)?.Value;
+export const tagOf = (tags: readonly Ec2Tag[] | undefined, key: string): string | undefined => tags?.find((tag) => tag.Key === key)?.Value;

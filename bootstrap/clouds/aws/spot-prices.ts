@@ -17,19 +17,19 @@ export async function spotPricesOf(
   const highest = new Map<string, number>();
   let token: string | undefined;
   for (let page = 0; page < PAGES_MAX && machineTypes.length > 0; page++) {
-    const answer = await call('DescribeSpotPriceHistory', {
+    const result = await call('DescribeSpotPriceHistory', {
       StartTime: new Date(wallMs - DAY_MS),
       InstanceTypes: machineTypes,
       ProductDescriptions: ['Linux/UNIX'],
       MaxResults: PAGE,
       ...(token === undefined ? {} : { NextToken: token }),
     });
-    if (!answer.ok) return fail(answer.refusal);
-    for (const { InstanceType = '', SpotPrice = '' } of answer.value.SpotPriceHistory ?? []) {
+    if (!result.ok) return fail(result.error);
+    for (const { InstanceType = '', SpotPrice = '' } of result.value.SpotPriceHistory ?? []) {
       const usd = Number(SpotPrice);
       if (InstanceType !== '' && usd > 0) highest.set(InstanceType, Math.max(usd, highest.get(InstanceType) ?? 0));
     }
-    token = answer.value.NextToken;
+    token = result.value.NextToken;
     if (token === undefined || token === '') break;
   }
   return ok(highest);

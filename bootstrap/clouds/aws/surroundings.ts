@@ -2,30 +2,30 @@
 // instances if a launcher dies. Only retained, unattached volumes are included.
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
-import { MARKS, type Surrounding } from '../../cloud.ts';
+import { type NetworkResource, TAG_KEYS } from '../../cloud.ts';
 import type { CallEc2 } from './calls.ts';
-import { freeDisks } from './disks.ts';
-import { groupsOf } from './group.ts';
-import { filtersOf } from './listing.ts';
-import { type Tag, tagOf } from './shapes.ts';
+import { listUnattachedDisks } from './disks.ts';
+import { listSecurityGroups } from './group.ts';
+import { runTagFilters } from './listing.ts';
+import { type Ec2Tag, tagOf } from './shapes.ts';
 
-export async function listSurroundings(call: CallEc2): Promise<Result<readonly Surrounding[]>> {
-  const groups = await groupsOf(call, null);
-  const addresses = await call('DescribeAddresses', { Filters: filtersOf(null) });
-  const disks = await freeDisks(call);
-  if (!groups.ok) return fail(groups.refusal);
-  if (!addresses.ok) return fail(addresses.refusal);
-  if (!disks.ok) return fail(disks.refusal);
+export async function listAwsNetworkResources(call: CallEc2): Promise<Result<readonly NetworkResource[]>> {
+  const groups = await listSecurityGroups(call, null);
+  const addresses = await call('DescribeAddresses', { Filters: runTagFilters(null) });
+  const disks = await listUnattachedDisks(call);
+  if (!groups.ok) return fail(groups.error);
+  if (!addresses.ok) return fail(addresses.error);
+  if (!disks.ok) return fail(disks.error);
   return ok([
-    ...groups.value.flatMap(({ GroupId, Tags }) => marked('group', GroupId, Tags)),
-    ...(addresses.value.Addresses ?? []).flatMap(({ AllocationId, Tags }) => marked('address', AllocationId, Tags)),
-    ...disks.value.flatMap(({ VolumeId, Tags }) => marked('disk', VolumeId, Tags)),
+    ...groups.value.flatMap(({ GroupId, Tags }) => toResource('group', GroupId, Tags)),
+    ...(addresses.value.Addresses ?? []).flatMap(({ AllocationId, Tags }) => toResource('address', AllocationId, Tags)),
+    ...disks.value.flatMap(({ VolumeId, Tags }) => toResource('disk', VolumeId, Tags)),
   ]);
 }
 
-function marked(kind: Surrounding['kind'], id: string | undefined, tags: readonly Tag[] | undefined): Surrounding[] {
-  const runId = tagOf(tags, MARKS.run);
-  const expires = Number(tagOf(tags, MARKS.expires) ?? Number.NaN);
+function toResource(kind: NetworkResource['kind'], id: string | undefined, tags: readonly Ec2Tag[] | undefined): NetworkResource[] {
+  const runId = tagOf(tags, TAG_KEYS.run);
+  const expires = Number(tagOf(tags, TAG_KEYS.expires) ?? Number.NaN);
   if (id === undefined || runId === undefined) return [];
   return [{ kind, id, runId, expiresWallMs: Number.isFinite(expires) ? expires : null }];
 }

@@ -5,14 +5,14 @@
 // call that creates a resource must be idempotent: the caller supplies a request ID. An abort never cancels a call in
 // flight. It takes effect at the next backoff, so no resource is created unnoticed.
 
-import { retryWaits } from '../../../node/base/retry.ts';
-import { takeTurns } from '../../../node/base/turns.ts';
-import type { CloudComponents, Refusal } from '../../cloud.ts';
-import { UNREACHABLE } from './login-file.ts';
-import { causeOf, isPassing, refusalOf, refusedLogin, type VendorError } from './refusals.ts';
+import { exponentialBackoff } from '../../../node/base/retry.ts';
+import { limitConcurrency } from '../../../node/base/turns.ts';
+import type { CloudComponents, CloudError } from '../../cloud.ts';
+import { GCE_UNREACHABLE } from './login-file.ts';
+import { type GceApiError, gceCredentialsError, gceErrorCause, isTransientGceError, toGceError } from './refusals.ts';
 import type { TokenSource } from './token.ts';
 
-export type Answer<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly refusal: Refusal };
+export type GceResult<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: CloudError };
 
 export interface Operation {
   readonly name?: string;
@@ -20,14 +20,14 @@ export interface Operation {
   readonly error?: { readonly errors?: ReadonlyArray<{ readonly code?: string; readonly message?: string }> };
 }
 
-export interface CallInit {
+export interface GceCallOptions {
   readonly method?: 'GET' | 'POST' | 'DELETE';
   /** Path relative to /compute/v1/. */
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: unknown;
   /** Description of the action, for error messages. */
-  readonly doing: string;
+  readonly action: string;
   readonly signal?: AbortSignal;
   /** Checked when the call leaves the queue. If it returns false, the call is skipped and yields an error. */
   readonly isWanted?: () => boolean;
@@ -39,46 +39,46 @@ export interface CallInit {
  * The state of one operation, as inferred from a shared list. `unknown` means that the operation itself must be polled,
  * and an error means that the list could not be read.
  */
-export type Progress = 'done' | 'running' | 'unknown' | Refusal;
+export type OperationProgress = 'done' | 'running' | 'unknown' | CloudError;
 
-export interface FinishInit {
+export interface OperationWaitOptions {
   /** The path of the operation's scope: projects/P/zones/Z, projects/P/regions/R or projects/P/global. */
   readonly scopePath: string;
-  readonly doing: string;
+  readonly action: string;
   readonly signal?: AbortSignal;
   readonly untilWallMs?: number | undefined;
   /** Waits for the next shared list. Without it, the operation itself is polled every time. */
-  readonly watch?: (() => Promise<Progress>) | undefined;
+  readonly watch?: (() => Promise<OperationProgress>) | undefined;
 }
 
 /** `isUnknown` means that the wait ended before the operation did, so the operation may still succeed. */
-export type Finished = Answer<null> & { readonly isUnknown?: true };
+export type OperationResult = GceResult<null> & { readonly isUnknown?: true };
 
 interface Page {
   readonly nextPageToken?: string;
 }
 
 export interface ComputeApi {
-  call<T>(init: CallInit): Promise<Answer<T>>;
+  call<T>(init: GceCallOptions): Promise<GceResult<T>>;
   /** Waits until the operation is done. A failed poll does not indicate the operation's state, and is retried. */
-  finish(operation: Operation, init: FinishInit): Promise<Finished>;
+  waitForOperation(operation: Operation, init: OperationWaitOptions): Promise<OperationResult>;
   /** Waits before poll number `polls`, counted from 0. Returns false if the signal aborted the wait. */
   pauseBeforePoll(polls: number, signal?: AbortSignal): Promise<boolean>;
   /** Fetches all pages of a list. */
-  pages<T extends Page>(init: CallInit): Promise<Answer<readonly T[]>>;
+  pages<T extends Page>(init: GceCallOptions): Promise<GceResult<readonly T[]>>;
 }
 
 /** All instances of a launch start concurrently; only their API calls are queued. */
-const CALLS_AT_ONCE = 16;
-const TRIES_MAX = 6;
+const CONCURRENT_CALLS_MAX = 16;
+const ATTEMPTS_MAX = 6;
 /**
  * Rate quotas refill only once a minute (cloud.google.com/compute/api-quota), so throttled attempts are counted
  * separately. Reads wait at least 95 s. Writes wait at least 9 minutes, because a large launch can need the quota of
  * several minutes.
  */
-const THROTTLED_TRIES_MAX = { GET: 14, POST: 60, DELETE: 60 };
-const pauseMs = retryWaits({ firstMs: 1_000, maxMs: 20_000 });
-const THROTTLE_SAY_MS = 60_000;
+const THROTTLED_ATTEMPTS_MAX = { GET: 14, POST: 60, DELETE: 60 };
+const pauseMs = exponentialBackoff({ firstMs: 1_000, maxMs: 20_000 });
+const THROTTLE_REPORT_INTERVAL_MS = 60_000;
 const CALL_MS_MAX = 60_000;
 const POLL_MS = 2_000;
 const POLL_MS_MAX = 5_000;
@@ -92,7 +92,11 @@ const FAILED_POLLS_MAX = 5;
 const PAGE_ROWS = '500';
 const PAGES_MAX = 200;
 
-export function createComputeApi(endpoint: string, tokens: TokenSource, { sleep, random, wallNowMs, say }: CloudComponents): ComputeApi {
+export function createComputeApi(
+  endpoint: string,
+  tokens: TokenSource,
+  { sleep, random, wallNowMs, onProgress }: CloudComponents,
+): ComputeApi {
   /** Returns false if the wait was aborted. */
   const pause = async (ms: number, signal?: AbortSignal): Promise<boolean> => {
     try {
@@ -103,71 +107,78 @@ export function createComputeApi(endpoint: string, tokens: TokenSource, { sleep,
       throw error;
     }
   };
-  const turn = takeTurns(CALLS_AT_ONCE);
-  const once = async (init: CallInit): Promise<{ value: unknown } | { error: VendorError; token?: string } | { refusal: Refusal }> => {
-    if (init.isWanted?.() === false) return { error: givenUp };
+  const turn = limitConcurrency(CONCURRENT_CALLS_MAX);
+  const once = async (
+    init: GceCallOptions,
+  ): Promise<{ value: unknown } | { error: GceApiError; token?: string } | { refusal: CloudError }> => {
+    if (init.isWanted?.() === false) return { error: abortedError };
     const token = await tokens.token();
     if (!token.ok) {
-      const silent = token.problems.find(({ code }) => code === UNREACHABLE);
-      if (silent !== undefined) return { error: { status: null, word: 'network', message: silent.message } };
-      return { refusal: refusedLogin(init.doing, token.problems) };
+      const silent = token.problems.find(({ code }) => code === GCE_UNREACHABLE);
+      if (silent !== undefined) return { error: { status: null, reason: 'network', message: silent.message } };
+      return { refusal: gceCredentialsError(init.action, token.problems) };
     }
     const url = new URL(`/compute/v1/${init.path}`, endpoint);
     for (const [name, value] of Object.entries(init.query ?? {})) url.searchParams.set(name, value);
     try {
-      const answer = await fetch(url, {
+      const response = await fetch(url, {
         method: init.method ?? 'GET',
         redirect: 'error',
         signal: AbortSignal.timeout(CALL_MS_MAX),
         headers: { authorization: `Bearer ${token.value}`, ...(init.body === undefined ? {} : { 'content-type': 'application/json' }) },
         ...(init.body === undefined ? {} : { body: JSON.stringify(init.body) }),
       });
-      const text = await answer.text();
-      return answer.ok ? { value: JSON.parse(text) as unknown } : { error: errorIn(answer.status, text), token: token.value };
+      const text = await response.text();
+      return response.ok ? { value: JSON.parse(text) as unknown } : { error: errorIn(response.status, text), token: token.value };
     } catch (error) {
       const { message, cause } = error as Error;
-      if (error instanceof SyntaxError) return { error: { status: 500, word: '', message: 'the response is not valid JSON' } };
-      return { error: { status: null, word: 'network', message: cause instanceof Error ? cause.message : message } };
+      if (error instanceof SyntaxError) return { error: { status: 500, reason: '', message: 'the response is not valid JSON' } };
+      return { error: { status: null, reason: 'network', message: cause instanceof Error ? cause.message : message } };
     }
   };
-  let throttleSaidMs = Number.NEGATIVE_INFINITY;
-  const sayThrottled = (): void => {
-    if (wallNowMs() - throttleSaidMs < THROTTLE_SAY_MS) return;
-    throttleSaidMs = wallNowMs();
-    say?.('gce: the API rate quota is exhausted; waiting for it to refill');
+  let throttleReportedMs = Number.NEGATIVE_INFINITY;
+  const reportThrottled = (): void => {
+    if (wallNowMs() - throttleReportedMs < THROTTLE_REPORT_INTERVAL_MS) return;
+    throttleReportedMs = wallNowMs();
+    onProgress?.('gce: the API rate quota is exhausted; waiting for it to refill');
   };
-  const call = async <T>(init: CallInit): Promise<Answer<T>> => {
+  const call = async <T>(init: GceCallOptions): Promise<GceResult<T>> => {
     const { method = 'GET', untilWallMs = Number.POSITIVE_INFINITY } = init;
     const tries = { failed: 0, throttled: 0 };
     let rejectedTokens = 0;
     for (;;) {
       const done = await turn(() => once(init));
       if ('value' in done) return { ok: true, value: done.value as T };
-      if ('refusal' in done) return { ok: false, refusal: done.refusal };
-      const cause = causeOf(done.error);
+      if ('refusal' in done) return { ok: false, error: done.refusal };
+      const cause = gceErrorCause(done.error);
       if (cause === 'credentials' && done.token !== undefined && rejectedTokens++ === 0) {
-        tokens.forget(done.token);
+        tokens.invalidate(done.token);
         continue;
       }
-      const refusal = refusalOf(init.doing, done.error);
+      const error = toGceError(init.action, done.error);
       tries[cause === 'throttled' ? 'throttled' : 'failed'] += 1;
       const isOutOfTime = cause === 'throttled' && wallNowMs() >= untilWallMs;
-      if (tries.failed >= TRIES_MAX || tries.throttled >= THROTTLED_TRIES_MAX[method] || isOutOfTime || !isPassing(cause, done.error))
-        return { ok: false, refusal };
-      if (tries.throttled >= TRIES_MAX) sayThrottled();
-      if (!(await pause(pauseMs(tries.failed + tries.throttled, random()), init.signal))) return { ok: false, refusal };
+      if (
+        tries.failed >= ATTEMPTS_MAX ||
+        tries.throttled >= THROTTLED_ATTEMPTS_MAX[method] ||
+        isOutOfTime ||
+        !isTransientGceError(cause, done.error)
+      )
+        return { ok: false, error };
+      if (tries.throttled >= ATTEMPTS_MAX) reportThrottled();
+      if (!(await pause(pauseMs(tries.failed + tries.throttled, random()), init.signal))) return { ok: false, error };
     }
   };
   const pauseBeforePoll: ComputeApi['pauseBeforePoll'] = (polls, signal) => pause(Math.min(POLL_MS_MAX, POLL_MS * 1.3 ** polls), signal);
   return {
     call,
     pauseBeforePoll,
-    finish: (operation, init) => finish({ call, pauseBeforePoll, wallNowMs }, operation, init),
-    async pages<T extends Page>(init: CallInit) {
+    waitForOperation: (operation, init) => finish({ call, pauseBeforePoll, wallNowMs }, operation, init),
+    async pages<T extends Page>(init: GceCallOptions) {
       const all: T[] = [];
       let pageToken = '';
       do {
-        if (all.length === PAGES_MAX) return { ok: false, refusal: refusalOf(init.doing, tooMany) };
+        if (all.length === PAGES_MAX) return { ok: false, error: toGceError(init.action, tooManyPagesError) };
         const query = { ...init.query, maxResults: PAGE_ROWS, ...(pageToken === '' ? {} : { pageToken }) };
         const page = await call<T>({ ...init, query });
         if (!page.ok) return page;
@@ -182,42 +193,42 @@ export function createComputeApi(endpoint: string, tokens: TokenSource, { sleep,
 async function finish(
   { call, pauseBeforePoll, wallNowMs }: Pick<ComputeApi, 'call' | 'pauseBeforePoll'> & Pick<CloudComponents, 'wallNowMs'>,
   operation: Operation,
-  { scopePath, doing, signal, untilWallMs = Number.POSITIVE_INFINITY, watch }: FinishInit,
-): Promise<Finished> {
-  const unknown = (refusal: Refusal): Finished => ({ ok: false, refusal, isUnknown: true });
+  { scopePath, action, signal, untilWallMs = Number.POSITIVE_INFINITY, watch }: OperationWaitOptions,
+): Promise<OperationResult> {
+  const unknown = (error: CloudError): OperationResult => ({ ok: false, error, isUnknown: true });
   let latest = operation;
   let failedPolls = 0;
   for (let polls = 0; latest.status !== 'DONE'; polls++) {
-    if (polls === POLLS_MAX || wallNowMs() >= untilWallMs) return unknown(refusalOf(doing, slow(latest, polls)));
-    let progress = watch === undefined ? await pauseBeforePoll(polls, signal).then((): Progress => 'unknown') : await watch();
-    if (signal?.aborted) return unknown(refusalOf(doing, givenUp));
+    if (polls === POLLS_MAX || wallNowMs() >= untilWallMs) return unknown(toGceError(action, timeoutError(latest, polls)));
+    let progress = watch === undefined ? await pauseBeforePoll(polls, signal).then((): OperationProgress => 'unknown') : await watch();
+    if (signal?.aborted) return unknown(toGceError(action, abortedError));
     if (progress === 'done') return { ok: true, value: null };
     if (progress === 'unknown') {
-      const polled = await call<Operation>({ path: `${scopePath}/operations/${latest.name}`, doing, signal, untilWallMs });
+      const polled = await call<Operation>({ path: `${scopePath}/operations/${latest.name}`, action, signal, untilWallMs });
       if (polled.ok) latest = polled.value;
-      else progress = polled.refusal;
+      else progress = polled.error;
     }
     if (typeof progress === 'string') failedPolls = 0;
     else if (++failedPolls === FAILED_POLLS_MAX) return unknown(progress);
   }
   const [error] = latest.error?.errors ?? [];
   if (error === undefined) return { ok: true, value: null };
-  return { ok: false, refusal: refusalOf(doing, { status: null, word: error.code ?? '', message: error.message ?? '' }) };
+  return { ok: false, error: toGceError(action, { status: null, reason: error.code ?? '', message: error.message ?? '' }) };
 }
 
-const givenUp: VendorError = { status: null, word: 'aborted', message: 'the wait was aborted' };
-const tooMany: VendorError = { status: null, word: 'pages', message: `more than ${PAGES_MAX} pages` };
-const slow = ({ name, status }: Operation, polls: number): VendorError => ({
+const abortedError: GceApiError = { status: null, reason: 'aborted', message: 'the wait was aborted' };
+const tooManyPagesError: GceApiError = { status: null, reason: 'pages', message: `more than ${PAGES_MAX} pages` };
+const timeoutError = ({ name, status }: Operation, polls: number): GceApiError => ({
   status: null,
-  word: 'slow',
+  reason: 'slow',
   message: `operation ${name} is still ${status} after ${polls} polls`,
 });
 
-function errorIn(status: number, text: string): VendorError {
+function errorIn(status: number, text: string): GceApiError {
   try {
     const { error } = JSON.parse(text) as { error?: { message?: string; errors?: ReadonlyArray<{ reason?: string }> } };
-    return { status, word: error?.errors?.[0]?.reason ?? '', message: error?.message ?? `status ${status}` };
+    return { status, reason: error?.errors?.[0]?.reason ?? '', message: error?.message ?? `status ${status}` };
   } catch {
-    return { status, word: '', message: `status ${status}` };
+    return { status, reason: '', message: `status ${status}` };
   }
 }

@@ -8,61 +8,62 @@
 import { fail, ok } from '../../../node/base/errors.ts';
 import {
   type Cloud,
+  type CloudError,
+  type CloudLaunchRequest,
   type CloudType,
   firewallSuffixOf,
   type InstanceFilter,
-  type LaunchOrder,
   type LaunchPlan,
   openPortsOf,
-  type Refusal,
   type TerminateOutcome,
 } from '../../cloud.ts';
-import { isAlive, launchOrder } from './launch.ts';
-import { architectureOf, ruleName } from './machine.ts';
-import { watchMachines } from './machine-watch.ts';
+import { isAlive, launchGceInstances } from './launch.ts';
+import { architectureOf, firewallRuleName } from './machine.ts';
+import { watchInstances } from './machine-watch.ts';
 import { renderRole } from './permissions.ts';
-import { type ListedMachine, listMachines, openPlace, type Place } from './place.ts';
-import { deleted, giveBack, listSurroundings } from './surroundings.ts';
-import { checkRegion, regionFacts, USER_DATA_BYTES_MAX, wrongForm, wrongForVendor, zonesOf } from './validate.ts';
+import { type GceContext, type ListedGceInstance, listGceInstances, openGceContext } from './place.ts';
+import { deleteGceResource, listGceNetworkResources, releaseGceNetworkResources } from './surroundings.ts';
+import { checkRegion, getGceRegion, USER_DATA_BYTES_MAX, validateGceRequest, validateGceRequestOffline, zonesOf } from './validate.ts';
 
-function createGceCloud(place: Place): Cloud {
+function createGceCloud(context: GceContext): Cloud {
   return {
-    async validate(order, earlier = []) {
-      const wrong = wrongForm(order);
-      return wrong.length > 0 ? wrong : wrongForVendor(place, order, earlier);
+    async validate(request, earlier = []) {
+      const wrong = validateGceRequestOffline(request);
+      return wrong.length > 0 ? wrong : validateGceRequest(context, request, earlier);
     },
-    plan: (order) => planOf(place, order),
-    async launch(order, signal) {
-      const wrong = wrongForm(order);
-      if (wrong.length > 0 || signal.aborted) return { instances: [], refusals: wrong };
-      const facts = await regionFacts(place, order.region);
-      if (!facts.ok) return { instances: [], refusals: [facts.refusal] };
-      return launchOrder(place, order, zonesOf(order, facts.value), signal);
+    plan: (request) => planOf(context, request),
+    async launch(request, signal) {
+      const wrong = validateGceRequestOffline(request);
+      if (wrong.length > 0 || signal.aborted) return { instances: [], errors: wrong };
+      const facts = await getGceRegion(context, request.region);
+      if (!facts.ok) return { instances: [], errors: [facts.error] };
+      return launchGceInstances(context, request, zonesOf(request, facts.value), signal);
     },
     async list({ region, runId }) {
-      const listed = await listMachines(place, region, runId);
-      if (!listed.ok) return fail(listed.refusal);
-      const { machines, unseen } = listed.value;
+      const listed = await listGceInstances(context, region, runId);
+      if (!listed.ok) return fail(listed.error);
+      const { machines, incompleteError } = listed.value;
       // A partial list still lets the caller terminate the visible instances of a run. `terminate` reports that more
       // may exist.
       const isOfUse = runId !== null && machines.some(({ instance }) => isAlive(instance));
-      return unseen === null || isOfUse ? ok(machines.map(({ instance }) => instance)) : fail(unseen);
+      return incompleteError === null || isOfUse ? ok(machines.map(({ instance }) => instance)) : fail(incompleteError);
     },
-    surroundings: (region) => listSurroundings(place, region),
-    terminate: (filter, ids, untilWallMs) => terminate(place, filter, ids, untilWallMs),
-    account: async () => ok(place.project),
-    check: (region) => checkRegion(place, region),
+    listNetworkResources: (region) => listGceNetworkResources(context, region),
+    terminate: (filter, ids, untilWallMs) => terminate(context, filter, ids, untilWallMs),
+    account: async () => ok(context.project),
+    check: (region) => checkRegion(context, region),
   };
 }
 
-function planOf({ project, network, subnetwork, serviceAccount }: Place, order: LaunchOrder): LaunchPlan {
-  const { count, runId, region, meshPort, address, wallMsMax, markets } = order;
-  const rule = ruleName(runId, region, firewallSuffixOf(order));
+function planOf({ project, network, subnetwork, serviceAccount }: GceContext, request: CloudLaunchRequest): LaunchPlan {
+  const { count, runId, region, meshPort, address, wallMsMax, markets } = request;
+  const rule = firewallRuleName(runId, region, firewallSuffixOf(request));
   const notes = [
     `${count} instances in project ${project}, ${network === null ? `subnetwork ${subnetwork}` : `network ${network}`}, one call each; Google deletes each after ${Math.ceil(wallMsMax / 60_000)} minutes`,
     `labels quilt-run, quilt-order and quilt-expires on each instance, ${serviceAccount === null ? 'no service account' : `service account ${serviceAccount}`}`,
   ];
-  if (meshPort > 0) notes.push(`firewall rule ${rule}: TCP port ${openPortsOf(order).join(' and ')} of these instances, open to anywhere`);
+  if (meshPort > 0)
+    notes.push(`firewall rule ${rule}: TCP port ${openPortsOf(request).join(' and ')} of these instances, open to anywhere`);
   else notes.push('no firewall rule: without a mesh port, nodes only make outbound connections');
   if (address === 'reserved') notes.push(`${count} static IP addresses, released at teardown`);
   if (markets.includes('spot')) notes.push('spot instances may be preempted with 30 seconds of notice');
@@ -71,38 +72,38 @@ function planOf({ project, network, subnetwork, serviceAccount }: Place, order: 
 
 /** Also deletes stopped instances, because their disks are billed and their names stay in use. */
 async function terminate(
-  place: Place,
+  context: GceContext,
   filter: InstanceFilter & { readonly runId: string },
   ids: readonly string[],
   untilWallMs?: number,
 ): Promise<TerminateOutcome> {
   const { region, runId } = filter;
-  const listed = await listMachines(place, region, runId, { untilWallMs });
-  if (!listed.ok) return { ended: [], refusals: [listed.refusal] };
-  const { machines, unseen } = listed.value;
+  const listed = await listGceInstances(context, region, runId, { untilWallMs });
+  if (!listed.ok) return { terminated: [], errors: [listed.error] };
+  const { machines, incompleteError } = listed.value;
   const chosen = machines.filter(({ instance, isStopped }) => isStopped || ids.includes(instance.id));
-  const watch = watchMachines(place, { region, runId, untilWallMs });
-  const answers = await Promise.all(
+  const watch = watchInstances(context, { region, runId, untilWallMs });
+  const results = await Promise.all(
     chosen.map(({ instance, zone, name }) =>
-      deleted(place.api, `instances/${name}`, {
-        scopePath: `${place.projectPath}/zones/${zone}`,
-        doing: `delete ${name} in ${zone}`,
+      deleteGceResource(context.api, `instances/${name}`, {
+        scopePath: `${context.projectPath}/zones/${zone}`,
+        action: `delete ${name} in ${zone}`,
         untilWallMs,
         watch: () => watch.deleted(instance.id),
       }),
     ),
   );
-  const ended = chosen.filter((_machine, index) => answers[index] === null).map(({ instance }) => instance.id);
-  const refusals = answers.filter((refusal) => refusal !== null);
-  const left = machines.filter(({ instance }) => !ended.includes(instance.id));
-  if (unseen !== null) return { ended, refusals: [...refusals, unseen] };
-  if (left.length === 0) return { ended, refusals: [...refusals, ...(await giveBack(place, region, runId))] };
+  const terminated = chosen.filter((_machine, index) => results[index] === null).map(({ instance }) => instance.id);
+  const errors = results.filter((refusal) => refusal !== null);
+  const left = machines.filter(({ instance }) => !terminated.includes(instance.id));
+  if (incompleteError !== null) return { terminated, errors: [...errors, incompleteError] };
+  if (left.length === 0) return { terminated, errors: [...errors, ...(await releaseGceNetworkResources(context, region, runId))] };
   // Addresses can be released only after the instance is deleted, so the caller must retry.
-  const isLeaving = refusals.length === 0 && left.every(({ instance }) => instance.state === 'stopping');
-  return { ended, refusals: isLeaving ? left.map(leaving) : refusals };
+  const isLeaving = errors.length === 0 && left.every(({ instance }) => instance.state === 'stopping');
+  return { terminated, errors: isLeaving ? left.map(stillDeletingError) : errors };
 }
 
-const leaving = ({ zone, name }: ListedMachine): Refusal => ({
+const stillDeletingError = ({ zone, name }: ListedGceInstance): CloudError => ({
   code: 'QUILT_GCE_LEAVING',
   message: `gce: ${name} in ${zone} is still being deleted`,
   cause: 'vendor',
@@ -112,19 +113,19 @@ const leaving = ({ zone, name }: ListedMachine): Refusal => ({
 export const cloudType: CloudType = {
   name: 'gce',
   summary: 'Google Compute Engine: spot or on-demand instances, which Google deletes when their time limit expires',
-  selfEnd: 'max-run-duration',
+  selfTermination: 'max-run-duration',
   userDataBytesMax: USER_DATA_BYTES_MAX,
   markets: ['on-demand', 'spot'],
   boot: 'cloud-init',
-  hasNotice: true,
+  hasInterruptionNotice: true,
   bootsWithReservedAddress: true,
   architectureOf,
   // The node has the whole instance.
   joinFlags: () => [],
-  leastRights: renderRole,
+  minimumPermissions: renderRole,
   accountVariables: ['QUILT_GCE_PROJECT', 'GOOGLE_CLOUD_PROJECT'],
   async create(components) {
-    const place = await openPlace(components);
-    return place.ok ? ok(createGceCloud(place.value)) : place;
+    const context = await openGceContext(components);
+    return context.ok ? ok(createGceCloud(context.value)) : context;
   },
 };

@@ -21,7 +21,7 @@ const EXCHANGE_MS_MAX = 60_000;
 const LIFETIME = '3600s';
 
 /** Required fields by credential type. */
-const FIELDS: Readonly<Record<string, readonly string[]>> = {
+const REQUIRED_FIELDS: Readonly<Record<string, readonly string[]>> = {
   service_account: ['client_email', 'private_key'],
   authorized_user: ['client_id', 'client_secret', 'refresh_token'],
   external_account: ['audience', 'subject_token_type', 'token_url', 'credential_source'],
@@ -29,9 +29,9 @@ const FIELDS: Readonly<Record<string, readonly string[]>> = {
   impersonated_service_account: ['service_account_impersonation_url', 'source_credentials'],
 };
 /** Fields with URLs that receive secrets. */
-const ADDRESSES = ['token_uri', 'token_url', 'service_account_impersonation_url'];
+const URL_FIELDS = ['token_uri', 'token_url', 'service_account_impersonation_url'];
 
-type LoginFile = Readonly<Record<string, unknown>>;
+type CredentialsFile = Readonly<Record<string, unknown>>;
 type Library = typeof import('google-auth-library');
 
 export interface AccessToken {
@@ -40,61 +40,61 @@ export interface AccessToken {
   readonly untilMs: number | null;
 }
 
-export interface Login {
+export interface GoogleCredentials {
   /** Null if the file names no project. */
   readonly project: string | null;
   exchange(): Promise<Result<AccessToken>>;
 }
 
 /** Problem code for a missing response, or one that does not concern the credentials. A retry may succeed. */
-export const UNREACHABLE = 'QUILT_GCE_UNREACHABLE';
-export const isPassingStatus = (status: number): boolean => status === 429 || status >= 500;
+export const GCE_UNREACHABLE = 'QUILT_GCE_UNREACHABLE';
+export const isTransientStatus = (status: number): boolean => status === 429 || status >= 500;
 
-const wrong = (message: string, hint: string) => fail({ code: 'QUILT_GCE_CREDENTIALS', message, hint });
-const isMap = (value: unknown): value is LoginFile => typeof value === 'object' && value !== null && !Array.isArray(value);
-const textIn = (file: LoginFile, name: string): string | null => (typeof file[name] === 'string' ? file[name] : null);
+const credentialsFailure = (message: string, hint: string) => fail({ code: 'QUILT_GCE_CREDENTIALS', message, hint });
+const isMap = (value: unknown): value is CredentialsFile => typeof value === 'object' && value !== null && !Array.isArray(value);
+const textIn = (file: CredentialsFile, name: string): string | null => (typeof file[name] === 'string' ? file[name] : null);
 
 /**
  * Reads the file without making a request. Fails with QUILT_GCE_CREDENTIALS or QUILT_GCE_LIBRARY; an exchange can also
  * fail with QUILT_GCE_UNREACHABLE.
  */
-export async function openLoginFile(path: string): Promise<Result<Login>> {
+export async function openCredentialsFile(path: string): Promise<Result<GoogleCredentials>> {
   let file: unknown;
   try {
     file = JSON.parse(readFileSync(path, 'utf8'));
   } catch (error) {
     // Omit the parser's message, because it may quote the private key.
     const why = (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'does not exist' : 'cannot be read as JSON';
-    return wrong(`the Google credentials file ${path} ${why}`, LOG_IN);
+    return credentialsFailure(`the Google credentials file ${path} ${why}`, LOGIN_HINT);
   }
-  const complaint = complaintOf(file);
-  if (complaint !== null || !isMap(file)) return wrong(`${path} is not a Google credentials file: ${complaint}`, LOG_IN);
+  const reason = validateFile(file);
+  if (reason !== null || !isMap(file)) return credentialsFailure(`${path} is not a Google credentials file: ${reason}`, LOGIN_HINT);
   const project = textIn(file, 'project_id') ?? textIn(file, 'quota_project_id') ?? projectOfAccount(file);
   try {
     const library = await import('google-auth-library');
-    return ok({ project, exchange: () => exchanged(library, file, path) });
+    return ok({ project, exchange: () => exchangeToken(library, file, path) });
   } catch (error) {
     const message = `gce: cannot load google-auth-library: ${(error as Error).message}`;
     return fail({ code: 'QUILT_GCE_LIBRARY', message, hint: 'install the dependencies with npm ci' });
   }
 }
 
-const LOG_IN = 'run `gcloud auth application-default login`, or set GOOGLE_APPLICATION_CREDENTIALS to a new file';
+const LOGIN_HINT = 'run `gcloud auth application-default login`, or set GOOGLE_APPLICATION_CREDENTIALS to a new file';
 
 /** Returns the project of the impersonated service account. */
-const projectOfAccount = (file: LoginFile): string | null =>
+const projectOfAccount = (file: CredentialsFile): string | null =>
   /@([a-z0-9-]+)\.iam\.gserviceaccount\.com:/.exec(textIn(file, 'service_account_impersonation_url') ?? '')?.[1] ?? null;
 
-function complaintOf(file: unknown): string | null {
+function validateFile(file: unknown): string | null {
   const type = isMap(file) ? textIn(file, 'type') : null;
-  const fields = FIELDS[type ?? ''];
-  if (!isMap(file) || fields === undefined) return `its type is not one of ${Object.keys(FIELDS).join(', ')}`;
+  const fields = REQUIRED_FIELDS[type ?? ''];
+  if (!isMap(file) || fields === undefined) return `its type is not one of ${Object.keys(REQUIRED_FIELDS).join(', ')}`;
   const missing = fields.find((name) => file[name] === undefined || file[name] === '');
   if (missing !== undefined) return `it has no ${missing}`;
-  const open = ADDRESSES.find((name) => file[name] !== undefined && !isSafe(textIn(file, name) ?? ''));
+  const open = URL_FIELDS.find((name) => file[name] !== undefined && !isSafe(textIn(file, name) ?? ''));
   if (open !== undefined) return `its ${open} is not https`;
   if (type === 'service_account' && !isKey(textIn(file, 'private_key') ?? '')) return 'its private_key is invalid';
-  return type === 'impersonated_service_account' ? complaintOf(file.source_credentials) : null;
+  return type === 'impersonated_service_account' ? validateFile(file.source_credentials) : null;
 }
 
 /** Allows plaintext only to loopback addresses. */
@@ -112,7 +112,7 @@ function isKey(pem: string): boolean {
   }
 }
 
-async function exchanged(library: Library, file: LoginFile, path: string): Promise<Result<AccessToken>> {
+async function exchangeToken(library: Library, file: CredentialsFile, path: string): Promise<Result<AccessToken>> {
   const deadline = AbortSignal.timeout(EXCHANGE_MS_MAX);
   const tooLate = new Promise<never>((_resolve, reject) => {
     deadline.addEventListener('abort', () => reject(new Error(`no answer within ${EXCHANGE_MS_MAX / 1000} s`)));
@@ -121,18 +121,20 @@ async function exchanged(library: Library, file: LoginFile, path: string): Promi
     return ok(await Promise.race([tokenOf(library, file, SCOPE), tooLate]));
   } catch (error) {
     const { message, status } = error as Error & { readonly status?: number };
-    const isPassing = status === undefined ? SILENCE.test(message) : isPassingStatus(status);
-    const said = `cannot get a token for ${path}: ${message.slice(0, 500)}`;
-    return isPassing ? fail({ code: UNREACHABLE, message: said, hint: NETWORK }) : wrong(said, hintFor(file.type, message));
+    const isTransient = status === undefined ? NETWORK_ERROR.test(message) : isTransientStatus(status);
+    const detail = `cannot get a token for ${path}: ${message.slice(0, 500)}`;
+    return isTransient
+      ? fail({ code: GCE_UNREACHABLE, message: detail, hint: NETWORK_HINT })
+      : credentialsFailure(detail, hintFor(file.type, message));
   }
 }
 
 /** Matches the network errors of google-auth-library and fetch, and the timeout above. */
-const SILENCE = /^request to|^fetch failed|^no answer|time(d )?out|aborted/;
-const NETWORK = "check this computer's network connection";
+const NETWORK_ERROR = /^request to|^fetch failed|^no answer|time(d )?out|aborted/;
+const NETWORK_HINT = "check this computer's network connection";
 
-async function tokenOf(library: Library, file: LoginFile, scope: string): Promise<AccessToken> {
-  if (file.type === 'impersonated_service_account') return actingAs(library, file, scope);
+async function tokenOf(library: Library, file: CredentialsFile, scope: string): Promise<AccessToken> {
+  if (file.type === 'impersonated_service_account') return impersonate(library, file, scope);
   const client = clientOf(library, file, scope);
   const { token } = await client.getAccessToken();
   if (typeof token !== 'string' || token === '') throw new Error('the response has no token');
@@ -140,17 +142,21 @@ async function tokenOf(library: Library, file: LoginFile, scope: string): Promis
 }
 
 /** Creates a new client each time, because the caller caches the token and must be able to discard it. */
-function clientOf(library: Library, file: LoginFile, scope: string): AuthClient & { getAccessToken(): Promise<{ token?: string | null }> } {
+function clientOf(
+  library: Library,
+  file: CredentialsFile,
+  scope: string,
+): AuthClient & { getAccessToken(): Promise<{ token?: string | null }> } {
   const { JWT, UserRefreshClient, ExternalAccountAuthorizedUserClient, AwsClient, PluggableAuthClient, IdentityPoolClient } = library;
   const transporterOptions = { timeout: CALL_MS_MAX, redirect: 'error' as const };
   const text = (name: string): string => textIn(file, name) ?? '';
   if (file.type === 'service_account') {
     const key = { email: text('client_email'), key: text('private_key'), keyId: text('private_key_id') };
-    return askingAt(new JWT({ ...key, scopes: [scope], transporterOptions }), file);
+    return withTokenUri(new JWT({ ...key, scopes: [scope], transporterOptions }), file);
   }
   if (file.type === 'authorized_user') {
     const login = { clientId: text('client_id'), clientSecret: text('client_secret'), refreshToken: text('refresh_token') };
-    return askingAt(new UserRefreshClient({ ...login, transporterOptions }), file);
+    return withTokenUri(new UserRefreshClient({ ...login, transporterOptions }), file);
   }
   const options = { ...file, scopes: [scope], transporterOptions };
   type Options<T extends abstract new (options: never) => unknown> = ConstructorParameters<T>[0];
@@ -163,7 +169,7 @@ function clientOf(library: Library, file: LoginFile, scope: string): AuthClient 
 }
 
 /** Redirects the client's requests to the file's `token_uri`. These two clients request nothing but tokens. */
-function askingAt<T extends AuthClient>(client: T, file: LoginFile): T {
+function withTokenUri<T extends AuthClient>(client: T, file: CredentialsFile): T {
   const address = textIn(file, 'token_uri');
   if (address !== null)
     client.transporter.interceptors.request.add({ resolved: async (request) => ({ ...request, url: new URL(address) }) });
@@ -171,23 +177,23 @@ function askingAt<T extends AuthClient>(client: T, file: LoginFile): T {
 }
 
 /** cloud.google.com, "Create short-lived credentials for a service account": projects.serviceAccounts.generateAccessToken. */
-async function actingAs(library: Library, file: LoginFile, scope: string): Promise<AccessToken> {
-  const { token } = await tokenOf(library, file.source_credentials as LoginFile, SOURCE_SCOPE);
-  const answer = await fetch(textIn(file, 'service_account_impersonation_url') ?? '', {
+async function impersonate(library: Library, file: CredentialsFile, scope: string): Promise<AccessToken> {
+  const { token } = await tokenOf(library, file.source_credentials as CredentialsFile, SOURCE_SCOPE);
+  const response = await fetch(textIn(file, 'service_account_impersonation_url') ?? '', {
     method: 'POST',
     redirect: 'error',
     signal: AbortSignal.timeout(CALL_MS_MAX),
     headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
     body: JSON.stringify({ scope: [scope], lifetime: LIFETIME, delegates: file.delegates }),
   });
-  const text = await answer.text();
-  if (isPassingStatus(answer.status)) throw Object.assign(new Error(`status ${answer.status}`), { status: answer.status });
+  const text = await response.text();
+  if (isTransientStatus(response.status)) throw Object.assign(new Error(`status ${response.status}`), { status: response.status });
   const { accessToken, expireTime, error } = JSON.parse(text) as {
     readonly accessToken?: string;
     readonly expireTime?: string;
     readonly error?: { readonly message?: string };
   };
-  if (accessToken === undefined) throw new Error(error?.message ?? `status ${answer.status}`);
+  if (accessToken === undefined) throw new Error(error?.message ?? `status ${response.status}`);
   return { token: accessToken, untilMs: expireTime === undefined ? null : Date.parse(expireTime) };
 }
 
@@ -195,6 +201,8 @@ async function actingAs(library: Library, file: LoginFile, scope: string): Promi
 function hintFor(type: unknown, message: string): string {
   if (/iam\.serviceAccounts\.getAccessToken/.test(message))
     return 'grant yourself the Service Account Token Creator role on the service account that you impersonate';
-  if (!/invalid_grant|invalid_rapt/.test(message)) return LOG_IN;
-  return type === 'service_account' ? "check this computer's clock; if it is correct, create a new key for the service account" : LOG_IN;
+  if (!/invalid_grant|invalid_rapt/.test(message)) return LOGIN_HINT;
+  return type === 'service_account'
+    ? "check this computer's clock; if it is correct, create a new key for the service account"
+    : LOGIN_HINT;
 }

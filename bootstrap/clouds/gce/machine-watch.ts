@@ -2,22 +2,22 @@
 // quota in seconds, so all waiters share one `instances.aggregatedList` every few seconds. An operation is polled only
 // if the list does not show what happened to its instance.
 
-import type { Instance, Refusal } from '../../cloud.ts';
-import type { Answer, Progress } from './compute-api.ts';
-import { type ListedMachine, listMachines, type Place } from './place.ts';
+import type { CloudError, Instance } from '../../cloud.ts';
+import type { GceResult, OperationProgress } from './compute-api.ts';
+import { type GceContext, type ListedGceInstance, listGceInstances } from './place.ts';
 
-export interface MachineWatch {
+export interface InstanceWatch {
   /** Both methods wait for the next list. `id` is an `Instance.id`. */
-  created(id: string): Promise<Progress>;
-  deleted(id: string): Promise<Progress>;
+  created(id: string): Promise<OperationProgress>;
+  deleted(id: string): Promise<OperationProgress>;
   /** Returns the instance as it last appeared in a list. */
   lastSeen(id: string): Instance | undefined;
 }
 
 interface Snapshot {
-  readonly machines: ReadonlyMap<string, ListedMachine>;
+  readonly machines: ReadonlyMap<string, ListedGceInstance>;
   /** Set if a zone did not respond, in which case a missing instance may still exist. */
-  readonly unseen: Refusal | null;
+  readonly incompleteError: CloudError | null;
 }
 
 interface WatchInit {
@@ -27,19 +27,19 @@ interface WatchInit {
   readonly untilWallMs?: number | undefined;
 }
 
-export function watchMachines(place: Place, { region, runId, signal, untilWallMs }: WatchInit): MachineWatch {
+export function watchInstances(context: GceContext, { region, runId, signal, untilWallMs }: WatchInit): InstanceWatch {
   const seen = new Map<string, Instance>();
-  let pending: Promise<Answer<Snapshot>> | null = null;
+  let pending: Promise<GceResult<Snapshot>> | null = null;
   let polls = 0;
-  const poll = async (): Promise<Answer<Snapshot>> => {
-    if (!(await place.api.pauseBeforePoll(polls++, signal))) return { ok: false, refusal: ABORTED };
-    const listed = await listMachines(place, region, runId, { signal, untilWallMs });
+  const poll = async (): Promise<GceResult<Snapshot>> => {
+    if (!(await context.api.pauseBeforePoll(polls++, signal))) return { ok: false, error: ABORTED };
+    const listed = await listGceInstances(context, region, runId, { signal, untilWallMs });
     if (!listed.ok) return listed;
-    const { machines, unseen } = listed.value;
+    const { machines, incompleteError } = listed.value;
     for (const { instance } of machines) seen.set(instance.id, instance);
-    return { ok: true, value: { machines: new Map(machines.map((machine) => [machine.instance.id, machine])), unseen } };
+    return { ok: true, value: { machines: new Map(machines.map((machine) => [machine.instance.id, machine])), incompleteError } };
   };
-  const next = (): Promise<Answer<Snapshot>> => {
+  const next = (): Promise<GceResult<Snapshot>> => {
     pending ??= poll().finally(() => {
       pending = null;
     });
@@ -49,19 +49,19 @@ export function watchMachines(place: Place, { region, runId, signal, untilWallMs
     lastSeen: (id) => seen.get(id),
     async created(id) {
       const snapshot = await next();
-      if (!snapshot.ok) return snapshot.refusal;
+      if (!snapshot.ok) return snapshot.error;
       const state = snapshot.value.machines.get(id)?.instance.state;
       if (state === 'running') return 'done';
       return state === 'pending' ? 'running' : 'unknown';
     },
     async deleted(id) {
       const snapshot = await next();
-      if (!snapshot.ok) return snapshot.refusal;
+      if (!snapshot.ok) return snapshot.error;
       const machine = snapshot.value.machines.get(id);
-      if (machine === undefined) return snapshot.value.unseen === null ? 'done' : 'unknown';
+      if (machine === undefined) return snapshot.value.incompleteError === null ? 'done' : 'unknown';
       return machine.instance.state === 'stopping' && !machine.isStopped ? 'running' : 'unknown';
     },
   };
 }
 
-const ABORTED: Refusal = { code: 'QUILT_GCE_VENDOR', message: 'gce: the wait for the instances was interrupted', cause: 'vendor' };
+const ABORTED: CloudError = { code: 'QUILT_GCE_VENDOR', message: 'gce: the wait for the instances was interrupted', cause: 'vendor' };

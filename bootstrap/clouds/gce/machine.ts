@@ -6,7 +6,7 @@
 // the operator names one.
 
 import { createHash } from 'node:crypto';
-import { firewallSuffixOf, type Instance, type InstanceState, type LaunchOrder, MARKS, type Market } from '../../cloud.ts';
+import { type CloudLaunchRequest, firewallSuffixOf, type Instance, type InstanceState, type Market, TAG_KEYS } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
 
 /** The fields that are read from an instance resource. Any of them may be missing. */
@@ -23,14 +23,14 @@ export interface GoogleInstance {
   }>;
 }
 
-export interface Candidate {
+export interface GcePlacement {
   readonly zone: string;
   readonly machineType: string;
   readonly market: Market;
 }
 
 /** Operator settings that apply to all instances. */
-export interface MachineSettings {
+export interface GceInstanceSettings {
   /** Null selects the network of the subnetwork. */
   readonly network: string | null;
   readonly subnetwork: string | null;
@@ -42,7 +42,7 @@ export interface MachineSettings {
  * Grants the broad scope and leaves access control to IAM roles, as Google recommends. Access scopes are a legacy
  * mechanism ("Service accounts", cloud.google.com).
  */
-const MACHINE_SCOPES = ['https://www.googleapis.com/auth/cloud-platform'];
+const INSTANCE_SCOPES = ['https://www.googleapis.com/auth/cloud-platform'];
 
 /** Ubuntu, because Google's Debian images lack cloud-init. */
 export const DEFAULT_IMAGE = 'projects/ubuntu-os-cloud/global/images/family/ubuntu-2404-lts-amd64';
@@ -63,33 +63,33 @@ export const diskTypeOf = (machineType: string): string => (/^[a-z]+[4-9][a-z]*-
 const DISK_GB_MIN = 20;
 
 /** Returns the size of each instance's boot disk. `imageGb` is 0 for the default image. */
-export const diskGbOf = ({ dataGB }: LaunchOrder, imageGb: number): number => bootDiskGB(dataGB, Math.max(DISK_GB_MIN, imageGb));
+export const diskGbOf = ({ dataGB }: CloudLaunchRequest, imageGb: number): number => bootDiskGB(dataGB, Math.max(DISK_GB_MIN, imageGb));
 
 /**
  * GPU, TPU, bare-metal and HPC types cannot live-migrate and reject MIGRATE, as do spot instances. Among
  * storage-optimized types, large ones cannot migrate and small ones must, at sizes that Google changes ("About host
  * events", cloud.google.com). If this guess is wrong, the launch retries with the other policy.
  */
-const staysOnHost = (machineType: string): boolean => /^(a\d|g\d|ct|h\d)|-metal$/.test(machineType);
+const cannotMigrate = (machineType: string): boolean => /^(a\d|g\d|ct|h\d)|-metal$/.test(machineType);
 const NAME_CHARS_MAX = 63;
 
 const digestOf = (...parts: readonly unknown[]): string => createHash('sha256').update(JSON.stringify(parts)).digest('hex');
 
 /** Returns an RFC 1035 label. Long IDs are replaced by a hash. */
-export function machineName({ runId, orderId }: Pick<LaunchOrder, 'runId' | 'orderId'>, index: number): string {
+export function gceInstanceName({ runId, orderId }: Pick<CloudLaunchRequest, 'runId' | 'orderId'>, index: number): string {
   const name = `quilt-${runId}-${orderId}-${index}`;
   return name.length <= NAME_CHARS_MAX ? name : `quilt-${digestOf(runId, orderId).slice(0, 24)}-${index}`;
 }
 
 /** Returns the name of the firewall rule and network tag. A run has one per region, so that each region is torn down independently. */
-export const ruleName = (runId: string, region: string, suffix = ''): string => {
+export const firewallRuleName = (runId: string, region: string, suffix = ''): string => {
   const name = `quilt-${runId}-${region}${suffix}`;
   return name.length <= NAME_CHARS_MAX ? name : `quilt-${digestOf(runId, region).slice(0, 24)}${suffix}`;
 };
 
 /** Returns a deterministic UUID for the inputs (RFC 9562, version 8). */
-export function requestIdOf(...words: readonly string[]): string {
-  const hex = digestOf(...words);
+export function requestIdOf(...parts: readonly string[]): string {
+  const hex = digestOf(...parts);
   const variant = ((Number.parseInt(hex[16] ?? '0', 16) & 3) | 8).toString(16);
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(13, 16)}-${variant}${hex.slice(17, 20)}-${hex.slice(20, 32)}`;
 }
@@ -98,35 +98,35 @@ export function requestIdOf(...words: readonly string[]): string {
 export const pathOfSubnetwork = (subnetwork: string, region: string): string =>
   subnetwork.includes('/') ? subnetwork : `regions/${region}/subnetworks/${subnetwork}`;
 
-export interface MachineNeeds {
+export interface InsertOptions {
   /** A reserved address, or null for an ephemeral one. */
   readonly address: string | null;
   /** 0 for the default image, which fits every disk. */
   readonly imageGb: number;
   /** True if GCE rejected the default onHostMaintenance policy, so the other one is used. */
-  readonly isTurned: boolean;
+  readonly isMaintenanceFlipped: boolean;
 }
 
 export function insertBody(
-  order: LaunchOrder,
+  request: CloudLaunchRequest,
   index: number,
-  { zone, machineType, market }: Candidate,
-  { network, subnetwork, serviceAccount }: MachineSettings,
-  { address, imageGb, isTurned }: MachineNeeds,
+  { zone, machineType, market }: GcePlacement,
+  { network, subnetwork, serviceAccount }: GceInstanceSettings,
+  { address, imageGb, isMaintenanceFlipped }: InsertOptions,
 ): Readonly<Record<string, unknown>> {
   const accessConfig = { type: 'ONE_TO_ONE_NAT', name: 'External NAT', ...(address === null ? {} : { natIP: address }) };
   return {
-    name: machineName(order, index),
+    name: gceInstanceName(request, index),
     machineType: `zones/${zone}/machineTypes/${machineType}`,
-    labels: { [MARKS.run]: order.runId, [MARKS.order]: order.orderId, [MARKS.expires]: String(order.expiresWallMs) },
-    tags: { items: [ruleName(order.runId, order.region, firewallSuffixOf(order))] },
+    labels: { [TAG_KEYS.run]: request.runId, [TAG_KEYS.order]: request.orderId, [TAG_KEYS.expires]: String(request.expiresWallMs) },
+    tags: { items: [firewallRuleName(request.runId, request.region, firewallSuffixOf(request))] },
     disks: [
       {
         boot: true,
         autoDelete: true,
         initializeParams: {
-          sourceImage: imageOf(order.image, machineType),
-          diskSizeGb: String(diskGbOf(order, imageGb)),
+          sourceImage: imageOf(request.image, machineType),
+          diskSizeGb: String(diskGbOf(request, imageGb)),
           diskType: `zones/${zone}/diskTypes/${diskTypeOf(machineType)}`,
         },
       },
@@ -134,19 +134,19 @@ export function insertBody(
     networkInterfaces: [
       {
         ...(network === null ? {} : { network }),
-        ...(subnetwork === null ? {} : { subnetwork: pathOfSubnetwork(subnetwork, order.region) }),
-        ...(order.address === 'none' ? {} : { accessConfigs: [accessConfig] }),
+        ...(subnetwork === null ? {} : { subnetwork: pathOfSubnetwork(subnetwork, request.region) }),
+        ...(request.address === 'none' ? {} : { accessConfigs: [accessConfig] }),
       },
     ],
-    metadata: { items: [{ key: 'user-data', value: order.userData }] },
-    ...(serviceAccount === null ? {} : { serviceAccounts: [{ email: serviceAccount, scopes: MACHINE_SCOPES }] }),
+    metadata: { items: [{ key: 'user-data', value: request.userData }] },
+    ...(serviceAccount === null ? {} : { serviceAccounts: [{ email: serviceAccount, scopes: INSTANCE_SCOPES }] }),
     scheduling: {
       provisioningModel: market === 'spot' ? 'SPOT' : 'STANDARD',
-      onHostMaintenance: market === 'spot' || staysOnHost(machineType) !== isTurned ? 'TERMINATE' : 'MIGRATE',
+      onHostMaintenance: market === 'spot' || cannotMigrate(machineType) !== isMaintenanceFlipped ? 'TERMINATE' : 'MIGRATE',
       // A restarted instance would not be the same node.
       automaticRestart: false,
       instanceTerminationAction: 'DELETE',
-      maxRunDuration: { seconds: String(Math.ceil(order.wallMsMax / 1000)) },
+      maxRunDuration: { seconds: String(Math.ceil(request.wallMsMax / 1000)) },
     },
   };
 }
@@ -178,7 +178,7 @@ export const isAiZone = (zone: string): boolean => /-ai\d[a-z0-9]*$/.test(zone);
 
 /** Returns null if the instance lacks the run or request label. */
 export function instanceFrom(listed: GoogleInstance): Instance | null {
-  const { [MARKS.run]: runId, [MARKS.order]: orderId, [MARKS.expires]: expires } = listed.labels ?? {};
+  const { [TAG_KEYS.run]: runId, [TAG_KEYS.order]: orderId, [TAG_KEYS.expires]: expires } = listed.labels ?? {};
   const zone = lastPart(listed.zone);
   if (runId === undefined || orderId === undefined || listed.name === undefined || zone === '') return null;
   const [networkInterface] = listed.networkInterfaces ?? [];

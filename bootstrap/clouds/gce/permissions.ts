@@ -3,7 +3,7 @@
 // role is best granted in a dedicated project. Source: "Compute Engine roles and permissions" in Google's
 // documentation.
 
-export interface MethodRights {
+export interface MethodPermissions {
   /** The method's name in Google's discovery document. */
   readonly method: string;
   readonly permissions: readonly string[];
@@ -13,7 +13,7 @@ export interface MethodRights {
 /** In a project-level role, this applies to every service account of the project. */
 const ACT_AS = 'iam.serviceAccounts.actAs';
 
-export const methodRights: readonly MethodRights[] = [
+export const methodPermissions: readonly MethodPermissions[] = [
   {
     method: 'Instances.Insert',
     permissions: [
@@ -69,7 +69,7 @@ const ACT_AS_NOTE = [
 
 /** Returns the role as YAML for `gcloud iam roles create quiltSwarm --project PROJECT --file FILE`. */
 export function renderRole(): string {
-  const permissions = [...new Set(methodRights.flatMap((row) => row.permissions))].sort();
+  const permissions = [...new Set(methodPermissions.flatMap((row) => row.permissions))].sort();
   return [
     'title: quilt-swarm launcher',
     'description: minimum permissions that quilt-swarm needs to launch and delete instances',

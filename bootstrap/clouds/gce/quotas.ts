@@ -3,13 +3,13 @@
 // different quotas. It is rejected only if no combination of them fits. A quota that the region does not list is
 // assumed to be sufficient.
 
-import type { LaunchOrder, Market, Refusal } from '../../cloud.ts';
+import type { CloudError, CloudLaunchRequest, Market } from '../../cloud.ts';
 import { diskGbOf, diskTypeOf } from './machine.ts';
 
 export type Quotas = ReadonlyArray<{ readonly metric?: string; readonly limit?: number; readonly usage?: number }>;
 
-export interface SizedOrder {
-  readonly order: LaunchOrder;
+export interface SizedRequest {
+  readonly order: CloudLaunchRequest;
   /** The vCPUs of each machine type. A type that is missing is not checked. */
   readonly vcpus: ReadonlyMap<string, number>;
   readonly imageGb: number;
@@ -27,13 +27,13 @@ function cpuMetricOf(machineType: string, market: Market, quotas: Quotas): strin
   return family === 'e2' || family === 'n1' ? 'CPUS' : `${family.toUpperCase()}_CPUS`;
 }
 
-function demandsOf({ order, vcpus, imageGb }: SizedOrder, quotas: Quotas): Demand[] {
-  const { machineTypes, markets, address } = order;
+function demandsOf({ order: request, vcpus, imageGb }: SizedRequest, quotas: Quotas): Demand[] {
+  const { machineTypes, markets, address } = request;
   const cpus = machineTypes.flatMap((type) => markets.map((market) => [cpuMetricOf(type, market, quotas), vcpus.get(type) ?? 0] as const));
   return [
     // Of two entries for one quota, a Map keeps the later one.
     new Map(cpus.sort((a, b) => b[1] - a[1])),
-    new Map(machineTypes.map((type) => [DISK_METRICS[diskTypeOf(type)] ?? '', diskGbOf(order, imageGb)])),
+    new Map(machineTypes.map((type) => [DISK_METRICS[diskTypeOf(type)] ?? '', diskGbOf(request, imageGb)])),
     new Map([['INSTANCES', 1]]),
     new Map([['IN_USE_ADDRESSES', address === 'none' ? 0 : 1]]),
     new Map([['STATIC_ADDRESSES', address === 'reserved' ? 1 : 0]]),
@@ -41,7 +41,7 @@ function demandsOf({ order, vcpus, imageGb }: SizedOrder, quotas: Quotas): Deman
 }
 
 /** `earlier` holds the launch's other requests in this region that were checked before this one. */
-export function quotaRefusals(sized: SizedOrder, earlier: readonly SizedOrder[], quotas: Quotas): Refusal[] {
+export function checkGceQuotas(sized: SizedRequest, earlier: readonly SizedRequest[], quotas: Quotas): CloudError[] {
   const { count, region } = sized.order;
   // Google reports a quota without a limit as -1.
   const limited = quotas.filter(({ limit = 0 }) => limit >= 0);
@@ -52,7 +52,7 @@ export function quotaRefusals(sized: SizedOrder, earlier: readonly SizedOrder[],
     for (const [metric, amount] of certain.flatMap((demand) => [...demand]))
       free.set(metric, Math.max(0, freeOf(metric) - amount * other.order.count));
   }
-  return demandsOf(sized, quotas).flatMap((demand): Refusal[] => {
+  return demandsOf(sized, quotas).flatMap((demand): CloudError[] => {
     const options = [...demand];
     if (options.some(([, amount]) => amount === 0)) return [];
     const fitting = options.reduce((sum, [metric, amount]) => sum + Math.floor(freeOf(metric) / amount), 0);

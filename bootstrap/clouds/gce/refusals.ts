@@ -3,17 +3,17 @@
 // (cloud.google.com/compute/docs/troubleshooting). The message text is matched only where there is no specific code.
 
 import type { Problem } from '../../../node/base/errors.ts';
-import type { Refusal, RefusalCause } from '../../cloud.ts';
+import type { CloudError, CloudErrorCause } from '../../cloud.ts';
 
-export interface VendorError {
+export interface GceApiError {
   /** HTTP status, or null for an operation or network error. */
   readonly status: number | null;
   /** The `reason` or `code`, or empty if there is none. */
-  readonly word: string;
+  readonly reason: string;
   readonly message: string;
 }
 
-const WORDS: ReadonlyArray<readonly [RegExp, RefusalCause]> = [
+const CAUSES_BY_REASON: ReadonlyArray<readonly [RegExp, CloudErrorCause]> = [
   [/^(ZONE_)?RESOURCE_POOL_EXHAUSTED|^STOCKOUT$|^resourcePoolExhausted$|^insufficientCapacity$/i, 'capacity'],
   [
     /^rateLimitExceeded$|^userRateLimitExceeded$|^RATE_LIMIT_EXCEEDED$|^resourceNotReady$|^RESOURCE_NOT_READY$|^RESOURCE_OPERATION_RATE_EXCEEDED$/i,
@@ -29,11 +29,11 @@ const WORDS: ReadonlyArray<readonly [RegExp, RefusalCause]> = [
 /** An insert reports this as 400 `invalid`. Few machine families exist in every zone of a region. */
 const NOT_IN_ZONE = /does not exist in zone/;
 
-export function causeOf({ status, word, message }: VendorError): RefusalCause {
+export function gceErrorCause({ status, reason, message }: GceApiError): CloudErrorCause {
   if (NOT_IN_ZONE.test(message)) return 'not-found';
-  const named = WORDS.find(([pattern]) => pattern.test(word));
+  const named = CAUSES_BY_REASON.find(([pattern]) => pattern.test(reason));
   if (named !== undefined) return named[1];
-  if (status === null) return word === 'network' ? 'unreachable' : 'vendor';
+  if (status === null) return reason === 'network' ? 'unreachable' : 'vendor';
   if (status === 401) return 'credentials';
   if (status === 403) return 'permission';
   if (status === 404) return 'not-found';
@@ -41,7 +41,7 @@ export function causeOf({ status, word, message }: VendorError): RefusalCause {
   return status >= 400 && status < 500 ? 'invalid' : 'vendor';
 }
 
-const HINTS: Readonly<Record<RefusalCause, string>> = {
+const HINTS: Readonly<Record<CloudErrorCause, string>> = {
   capacity: 'list more zones or machine types in --on, or try again later',
   quota:
     'request a higher quota (console: IAM & Admin, Quotas), or launch fewer instances; quilt-swarm doctor --cloud gce shows the quotas',
@@ -56,25 +56,25 @@ const HINTS: Readonly<Record<RefusalCause, string>> = {
 };
 
 /** A resource with this name exists. The caller must fetch it to see whether it is the requested one. */
-export const EXISTS = 'QUILT_GCE_EXISTS';
-const isExisting = ({ word }: VendorError): boolean => /^alreadyExists$|^RESOURCE_ALREADY_EXISTS$/.test(word);
+export const ALREADY_EXISTS = 'QUILT_GCE_EXISTS';
+const isExisting = ({ reason }: GceApiError): boolean => /^alreadyExists$|^RESOURCE_ALREADY_EXISTS$/.test(reason);
 
 /** `action` describes the failed call to the operator. */
-export function refusalOf(doing: string, error: VendorError): Refusal {
-  const cause = causeOf(error);
-  const said = [error.word, error.message].filter((each) => each !== '').join(': ');
-  const code = isExisting(error) ? EXISTS : (`QUILT_GCE_${cause.toUpperCase().replace('-', '_')}` as const);
-  return { code, message: `gce: ${doing}: ${said.slice(0, 500)}`, hint: HINTS[cause], cause };
+export function toGceError(action: string, error: GceApiError): CloudError {
+  const cause = gceErrorCause(error);
+  const detail = [error.reason, error.message].filter((each) => each !== '').join(': ');
+  const code = isExisting(error) ? ALREADY_EXISTS : (`QUILT_GCE_${cause.toUpperCase().replace('-', '_')}` as const);
+  return { code, message: `gce: ${action}: ${detail.slice(0, 500)}`, hint: HINTS[cause], cause };
 }
 
 /** Whether the error concerns `onHostMaintenance`, whose valid value depends on the machine type and size. */
-export const isOfRepairs = ({ message }: Refusal): boolean => /onHostMaintenance|live migration/i.test(message);
+export const isMaintenancePolicyError = ({ message }: CloudError): boolean => /onHostMaintenance|live migration/i.test(message);
 
 /** Converts a failure to get a token, keeping its message and hint. */
-export const refusedLogin = (doing: string, [problem]: readonly Problem[]): Refusal => ({
-  ...refusalOf(doing, { status: 401, word: '', message: problem?.message ?? '' }),
+export const gceCredentialsError = (action: string, [problem]: readonly Problem[]): CloudError => ({
+  ...toGceError(action, { status: 401, reason: '', message: problem?.message ?? '' }),
   ...(problem?.hint === undefined ? {} : { hint: problem.hint }),
 });
 
-export const isPassing = (cause: RefusalCause, { status }: VendorError): boolean =>
+export const isTransientGceError = (cause: CloudErrorCause, { status }: GceApiError): boolean =>
   cause === 'throttled' || cause === 'unreachable' || (status !== null && status >= 500 && cause === 'vendor');

@@ -6,10 +6,10 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import type { CloudComponents } from '../../cloud.ts';
-import { type AccessToken, isPassingStatus, openLoginFile, UNREACHABLE } from './login-file.ts';
+import { type AccessToken, GCE_UNREACHABLE, isTransientStatus, openCredentialsFile } from './login-file.ts';
 
 /** A token that expires within this time is not used for another call. */
-const SLACK_MS = 60_000;
+const EXPIRY_MARGIN_MS = 60_000;
 /** Short, because the metadata server does not respond outside Google Cloud. */
 const METADATA_MS_MAX = 3_000;
 const FLAVOR = { 'Metadata-Flavor': 'Google' };
@@ -20,19 +20,19 @@ export interface TokenSource {
   /** Fails with the problems of credentials-file.ts. */
   token(): Promise<Result<string>>;
   /** Discards a token that the API rejected, so that the next call gets a new one. */
-  forget(token: string): void;
+  invalidate(token: string): void;
 }
 
 /** Fails with QUILT_GCE_CREDENTIALS. */
 export async function createTokenSource(components: CloudComponents): Promise<Result<TokenSource>> {
-  const path = loginFileOf(components.environment);
+  const path = findCredentialsFile(components.environment);
   if (path === null) return fromMetadata(components);
-  const login = await openLoginFile(path);
+  const login = await openCredentialsFile(path);
   return login.ok ? ok(cached(login.value.project, login.value.exchange, components)) : login;
 }
 
 /** gcloud stores its credentials in ~/.config/gcloud, or in %APPDATA%\gcloud on Windows. */
-function loginFileOf(environment: CloudComponents['environment']): string | null {
+function findCredentialsFile(environment: CloudComponents['environment']): string | null {
   const named = environment('GOOGLE_APPLICATION_CREDENTIALS') ?? '';
   if (named !== '') return named;
   const folderIn = (name: string, ...below: readonly string[]): string[] => {
@@ -46,57 +46,58 @@ function loginFileOf(environment: CloudComponents['environment']): string | null
 
 async function fromMetadata(components: CloudComponents): Promise<Result<TokenSource>> {
   const host = components.environment('GCE_METADATA_HOST') ?? 'metadata.google.internal';
-  const ask = async <T>(what: string, read: (answer: Response) => Promise<T>): Promise<Result<T>> => {
+  const request = async <T>(what: string, read: (response: Response) => Promise<T>): Promise<Result<T>> => {
     const url = `http://${host}/computeMetadata/v1/${what}`;
     try {
       const signal = AbortSignal.timeout(METADATA_MS_MAX);
-      const answer = await fetch(url, { headers: FLAVOR, redirect: 'error', signal });
+      const response = await fetch(url, { headers: FLAVOR, redirect: 'error', signal });
       // Other servers, such as a captive portal, do not send this header.
-      if (answer.headers.get('metadata-flavor') !== FLAVOR['Metadata-Flavor']) return nobody(`${host} is not a Google metadata server`);
-      if (answer.ok) return ok(await read(answer));
-      return nobody(`${host} returned status ${answer.status} for ${what}`, isPassingStatus(answer.status));
+      if (response.headers.get('metadata-flavor') !== FLAVOR['Metadata-Flavor'])
+        return noCredentials(`${host} is not a Google metadata server`);
+      if (response.ok) return ok(await read(response));
+      return noCredentials(`${host} returned status ${response.status} for ${what}`, isTransientStatus(response.status));
     } catch (error) {
       const { message, cause } = error as Error;
-      return nobody(`${host}: ${cause instanceof Error ? cause.message : message}`, true);
+      return noCredentials(`${host}: ${cause instanceof Error ? cause.message : message}`, true);
     }
   };
-  const project = await ask('project/project-id', (answer) => answer.text());
+  const project = await request('project/project-id', (response) => response.text());
   // There may be no metadata server at all, so this failure is not transient.
   if (!project.ok) return fail(...project.problems.map((problem) => ({ ...problem, code: 'QUILT_GCE_CREDENTIALS' as const })));
   const exchange = (): Promise<Result<AccessToken>> =>
-    ask('instance/service-accounts/default/token', async (answer) => {
-      const { access_token: token, expires_in: lifeS } = (await answer.json()) as { access_token: string; expires_in: number };
-      return { token, untilMs: components.wallNowMs() + lifeS * 1000 };
+    request('instance/service-accounts/default/token', async (response) => {
+      const { access_token: token, expires_in: lifetimeS } = (await response.json()) as { access_token: string; expires_in: number };
+      return { token, untilMs: components.wallNowMs() + lifetimeS * 1000 };
     });
   return ok(cached(project.value.trim(), exchange, components));
 }
 
-const nobody = (message: string, isPassing = false) =>
+const noCredentials = (message: string, isTransient = false) =>
   fail({
-    code: isPassing ? UNREACHABLE : 'QUILT_GCE_CREDENTIALS',
+    code: isTransient ? GCE_UNREACHABLE : 'QUILT_GCE_CREDENTIALS',
     message: `found no credentials file and no metadata server: ${message}`,
     hint: 'run `gcloud auth application-default login`, set GOOGLE_APPLICATION_CREDENTIALS to a credentials or key file, or run on a GCE instance that has a service account',
   });
 
 function cached(project: string | null, exchange: () => Promise<Result<AccessToken>>, { wallNowMs }: CloudComponents): TokenSource {
   let held: AccessToken | null = null;
-  let asking: Promise<Result<string>> | null = null;
-  const ask = async (): Promise<Result<string>> => {
-    const answer = await exchange();
-    if (!answer.ok) return answer;
-    held = answer.value;
+  let pending: Promise<Result<string>> | null = null;
+  const request = async (): Promise<Result<string>> => {
+    const response = await exchange();
+    if (!response.ok) return response;
+    held = response.value;
     return ok(held.token);
   };
   return {
     project,
     async token() {
-      if (held !== null && (held.untilMs ?? Number.POSITIVE_INFINITY) - SLACK_MS > wallNowMs()) return ok(held.token);
-      asking ??= ask().finally(() => {
-        asking = null;
+      if (held !== null && (held.untilMs ?? Number.POSITIVE_INFINITY) - EXPIRY_MARGIN_MS > wallNowMs()) return ok(held.token);
+      pending ??= request().finally(() => {
+        pending = null;
       });
-      return asking;
+      return pending;
     },
-    forget(token) {
+    invalidate(token) {
       if (held?.token === token) held = null;
     },
   };

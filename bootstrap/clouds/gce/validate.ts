@@ -2,11 +2,11 @@
 // quotas, with read-only calls. A machine type needs to exist in only one zone, because fallback covers the others.
 // `checkRegion` runs the corresponding checks for `doctor`.
 
-import type { CloudFinding, LaunchOrder, Refusal } from '../../cloud.ts';
-import type { Answer } from './compute-api.ts';
+import type { CloudError, CloudFinding, CloudLaunchRequest } from '../../cloud.ts';
+import type { GceResult } from './compute-api.ts';
 import { DEFAULT_IMAGE, imageOf, isAiZone } from './machine.ts';
-import { findNetwork, type Listing, listMachines, type Place } from './place.ts';
-import { type Quotas, quotaRefusals, type SizedOrder } from './quotas.ts';
+import { findNetwork, type GceContext, type GceListing, listGceInstances } from './place.ts';
+import { checkGceQuotas, type Quotas, type SizedRequest } from './quotas.ts';
 
 export const USER_DATA_BYTES_MAX = 256 * 1024;
 const INSTANCES_MAX = 1000;
@@ -22,65 +22,77 @@ export interface GoogleRegion {
   readonly quotas?: Quotas;
 }
 
-export const regionFacts = ({ api, projectPath }: Place, region: string): Promise<Answer<GoogleRegion>> =>
-  api.call<GoogleRegion>({ path: `${projectPath}/regions/${region}`, doing: `get region ${region}` });
+export const getGceRegion = ({ api, projectPath }: GceContext, region: string): Promise<GceResult<GoogleRegion>> =>
+  api.call<GoogleRegion>({ path: `${projectPath}/regions/${region}`, action: `get region ${region}` });
 
 const namesOf = ({ zones }: GoogleRegion): readonly string[] => (zones ?? []).map((url) => url.split('/').at(-1) ?? '').sort();
 
 /** Returns the requested zones, or else all zones of the region except AI zones. */
-export const zonesOf = (order: Pick<LaunchOrder, 'zones'>, facts: GoogleRegion): readonly string[] =>
-  order.zones.length > 0 ? order.zones : namesOf(facts).filter((zone) => !isAiZone(zone));
+export const zonesOf = (request: Pick<CloudLaunchRequest, 'zones'>, regionInfo: GoogleRegion): readonly string[] =>
+  request.zones.length > 0 ? request.zones : namesOf(regionInfo).filter((zone) => !isAiZone(zone));
 
-export function wrongForm(order: LaunchOrder): readonly Refusal[] {
-  const { runId, orderId, region, machineTypes, zones, count, userData, wallMsMax, meshPort, image, markets } = order;
-  const found: Refusal[] = [];
-  const wrong = (isWrong: boolean, message: string, hint: string): void => {
-    if (isWrong) found.push({ code: 'QUILT_GCE_ORDER', message: `gce: ${message}`, hint, cause: 'invalid' });
+export function validateGceRequestOffline(request: CloudLaunchRequest): readonly CloudError[] {
+  const { runId, orderId, region, machineTypes, zones, count, userData, wallMsMax, meshPort, image, markets } = request;
+  const found: CloudError[] = [];
+  const rejectIf = (isInvalid: boolean, message: string, hint: string): void => {
+    if (isInvalid) found.push({ code: 'QUILT_GCE_ORDER', message: `gce: ${message}`, hint, cause: 'invalid' });
   };
-  wrong(!/^[a-z0-9]{1,40}$/.test(runId), `'${runId}' is not a valid run ID`, 'use at most 40 lowercase letters and digits');
-  wrong(!/^[a-z0-9-]{1,20}$/.test(orderId), `'${orderId}' is not a valid request ID`, 'use at most 20 lowercase letters, digits and -');
-  const strange = [region, ...machineTypes, ...zones].find((word) => !WORD.test(word));
-  wrong(strange !== undefined, `'${strange}' is not a valid region, zone or type name`, 'for example gce:europe-west1:e2-standard-4=5');
-  wrong(
+  rejectIf(!/^[a-z0-9]{1,40}$/.test(runId), `'${runId}' is not a valid run ID`, 'use at most 40 lowercase letters and digits');
+  rejectIf(!/^[a-z0-9-]{1,20}$/.test(orderId), `'${orderId}' is not a valid request ID`, 'use at most 20 lowercase letters, digits and -');
+  const invalid = [region, ...machineTypes, ...zones].find((word) => !WORD.test(word));
+  rejectIf(invalid !== undefined, `'${invalid}' is not a valid region, zone or type name`, 'for example gce:europe-west1:e2-standard-4=5');
+  rejectIf(
     machineTypes.length === 0 || markets.length === 0,
     'a machine type and a market are required',
     'for example gce:europe-west1:e2-standard-4=5',
   );
-  wrong(
+  rejectIf(
     !Number.isInteger(count) || count < 1 || count > INSTANCES_MAX,
     `cannot launch ${count} instances`,
     `use a count from 1 to ${INSTANCES_MAX} per request`,
   );
   const sizeBytes = Buffer.byteLength(userData);
-  wrong(
+  rejectIf(
     sizeBytes > USER_DATA_BYTES_MAX,
     `the user data is too large: ${sizeBytes} bytes`,
     `GCE allows ${USER_DATA_BYTES_MAX}: use fewer labels, seeds or bundle URLs`,
   );
   const runS = Math.ceil(wallMsMax / 1000);
-  wrong(
+  rejectIf(
     !(runS >= RUN_S_MIN && runS <= RUN_S_MAX),
     `invalid instance lifetime of ${runS} s`,
     `set --max-run-time between ${RUN_S_MIN} s and 120 days`,
   );
-  wrong(!Number.isInteger(meshPort) || meshPort < 0 || meshPort > 65_535, `invalid mesh port ${meshPort}`, 'use 1 to 65535, or 0 for none');
-  wrong(image !== null && !IMAGE.test(image), `'${image}' is not a valid image`, `for example ${DEFAULT_IMAGE}; it must have cloud-init`);
+  rejectIf(
+    !Number.isInteger(meshPort) || meshPort < 0 || meshPort > 65_535,
+    `invalid mesh port ${meshPort}`,
+    'use 1 to 65535, or 0 for none',
+  );
+  rejectIf(
+    image !== null && !IMAGE.test(image),
+    `'${image}' is not a valid image`,
+    `for example ${DEFAULT_IMAGE}; it must have cloud-init`,
+  );
   return found;
 }
 
-export async function wrongForVendor(place: Place, order: LaunchOrder, earlier: readonly LaunchOrder[]): Promise<readonly Refusal[]> {
-  const facts = await regionFacts(place, order.region);
-  if (!facts.ok) return [facts.refusal];
-  const known = namesOf(facts.value);
-  const strange = order.zones.find((zone) => !known.includes(zone));
-  if (strange !== undefined) return [noZone(strange, order.region, known)];
-  const neighbors = earlier.filter((other) => other.region === order.region && wrongForm(other).length === 0);
+export async function validateGceRequest(
+  context: GceContext,
+  request: CloudLaunchRequest,
+  earlier: readonly CloudLaunchRequest[],
+): Promise<readonly CloudError[]> {
+  const regionInfo = await getGceRegion(context, request.region);
+  if (!regionInfo.ok) return [regionInfo.error];
+  const known = namesOf(regionInfo.value);
+  const invalid = request.zones.find((zone) => !known.includes(zone));
+  if (invalid !== undefined) return [noZone(invalid, request.region, known)];
+  const neighbors = earlier.filter((other) => other.region === request.region && validateGceRequestOffline(other).length === 0);
   const [network, sized, ...others] = await Promise.all([
-    findNetwork(place, order.region),
-    lookUpSizes(place, order, facts.value),
-    ...neighbors.map((other) => lookUpSizes(place, other, facts.value)),
+    findNetwork(context, request.region),
+    lookUpSizes(context, request, regionInfo.value),
+    ...neighbors.map((other) => lookUpSizes(context, other, regionInfo.value)),
   ]);
-  return [...sized.refusals, ...noNetwork(place, network), ...quotaRefusals(sized, others, facts.value.quotas ?? [])];
+  return [...sized.errors, ...noNetwork(context, network), ...checkGceQuotas(sized, others, regionInfo.value.quotas ?? [])];
 }
 
 interface GoogleMachineType {
@@ -90,42 +102,42 @@ interface GoogleMachineType {
 
 /** Fetches the machine types and the image of a request. `errors` names those that do not exist. */
 async function lookUpSizes(
-  { api, projectPath }: Place,
-  order: LaunchOrder,
+  { api, projectPath }: GceContext,
+  request: CloudLaunchRequest,
   region: GoogleRegion,
-): Promise<SizedOrder & { readonly refusals: readonly Refusal[] }> {
-  const wanted = imageOf(order.image, order.machineTypes[0] ?? '');
-  const lookUp = (type: string, zone: string): Promise<Answer<GoogleMachineType>> =>
-    api.call({ path: `${projectPath}/zones/${zone}/machineTypes/${type}`, doing: `find ${type} in ${zone}` });
+): Promise<SizedRequest & { readonly errors: readonly CloudError[] }> {
+  const wanted = imageOf(request.image, request.machineTypes[0] ?? '');
+  const lookUp = (type: string, zone: string): Promise<GceResult<GoogleMachineType>> =>
+    api.call({ path: `${projectPath}/zones/${zone}/machineTypes/${type}`, action: `find ${type} in ${zone}` });
   const [image, ...types] = await Promise.all([
-    api.call<{ readonly diskSizeGb?: string }>({ path: wanted, doing: `get image ${wanted}` }),
-    ...order.machineTypes.map(async (type) => {
-      const answers = await Promise.all(zonesOf(order, region).map((zone) => lookUp(type, zone)));
-      return { type, answer: answers.find(({ ok }) => ok) ?? answers[0] };
+    api.call<{ readonly diskSizeGb?: string }>({ path: wanted, action: `get image ${wanted}` }),
+    ...request.machineTypes.map(async (type) => {
+      const results = await Promise.all(zonesOf(request, region).map((zone) => lookUp(type, zone)));
+      return { type, answer: results.find(({ ok }) => ok) ?? results[0] };
     }),
   ]);
-  const refusals = [...types.map(({ answer }) => answer), image].flatMap((answer) => (answer?.ok === false ? [answer.refusal] : []));
+  const errors = [...types.map(({ answer: result }) => result), image].flatMap((result) => (result?.ok === false ? [result.error] : []));
   // A shared-core type has only a fraction of its vCPUs, so GCE is left to check its CPU quota.
   const vcpus = new Map(
-    types.map(({ type, answer }) => [type, answer?.ok && !answer.value.isSharedCpu ? (answer.value.guestCpus ?? 0) : 0]),
+    types.map(({ type, answer: result }) => [type, result?.ok && !result.value.isSharedCpu ? (result.value.guestCpus ?? 0) : 0]),
   );
-  return { order, vcpus, imageGb: image.ok ? Number(image.value.diskSizeGb ?? 0) : 0, refusals };
+  return { order: request, vcpus, imageGb: image.ok ? Number(image.value.diskSizeGb ?? 0) : 0, errors };
 }
 
 /**
  * Organizations may forbid the default network, and a new project gets it only after its first call. A permission error
  * is ignored for a named network, because a user may use a shared network without being allowed to read it.
  */
-function noNetwork({ network }: Place, answer: Answer<unknown>): readonly Refusal[] {
-  if (answer.ok) return [];
-  if (network === null) return [answer.refusal];
-  return answer.refusal.cause === 'not-found' ? [{ ...answer.refusal, hint: NETWORK_HINT }] : [];
+function noNetwork({ network }: GceContext, result: GceResult<unknown>): readonly CloudError[] {
+  if (result.ok) return [];
+  if (network === null) return [result.error];
+  return result.error.cause === 'not-found' ? [{ ...result.error, hint: NETWORK_HINT }] : [];
 }
 
 const NETWORK_HINT =
   'in a new project, try again in a minute; otherwise set QUILT_GCE_NETWORK, and QUILT_GCE_SUBNETWORK unless the network is in auto mode';
 
-const noZone = (zone: string, region: string, known: readonly string[]): Refusal => ({
+const noZone = (zone: string, region: string, known: readonly string[]): CloudError => ({
   code: 'QUILT_GCE_NOT_FOUND',
   message: `gce: ${region} has no zone '${zone}'`,
   cause: 'not-found',
@@ -137,15 +149,15 @@ const QUOTAS = ['CPUS', 'PREEMPTIBLE_CPUS', 'INSTANCES', 'IN_USE_ADDRESSES', 'ST
 /** A project-wide quota, which is low in new projects. */
 const PROJECT_QUOTA = 'CPUS_ALL_REGIONS';
 
-export async function checkRegion(place: Place, region: string): Promise<readonly CloudFinding[]> {
-  const { api, project, projectPath } = place;
-  const facts = await regionFacts(place, region);
+export async function checkRegion(context: GceContext, region: string): Promise<readonly CloudFinding[]> {
+  const { api, project, projectPath } = context;
+  const regionInfo = await getGceRegion(context, region);
   // All further checks would fail with the same error.
-  if (!facts.ok) return [failed('credentials and region', facts.refusal)];
-  const { status, quotas = [] } = facts.value;
-  const machines = await listMachines(place, region, null);
-  const net = await findNetwork(place, region);
-  const whole = await api.call<Pick<GoogleRegion, 'quotas'>>({ path: projectPath, doing: `get the quotas of ${project}` });
+  if (!regionInfo.ok) return [failed('credentials and region', regionInfo.error)];
+  const { status, quotas = [] } = regionInfo.value;
+  const machines = await listGceInstances(context, region, null);
+  const net = await findNetwork(context, region);
+  const whole = await api.call<Pick<GoogleRegion, 'quotas'>>({ path: projectPath, action: `get the quotas of ${project}` });
   return [
     { name: 'credentials', isOk: true, detail: `valid for project ${project}` },
     {
@@ -155,18 +167,18 @@ export async function checkRegion(place: Place, region: string): Promise<readonl
       ...(status === 'UP' ? {} : { remedy: 'choose another region' }),
     },
     machinesFinding(machines, region),
-    net.ok ? { name: 'network', isOk: true, detail: net.value } : failed('network', net.refusal),
+    net.ok ? { name: 'network', isOk: true, detail: net.value } : failed('network', net.error),
     ...QUOTAS.map((metric) => quotaFinding(metric, quotas)),
     // A launch does not need permission to read this quota.
     whole.ok
       ? quotaFinding(PROJECT_QUOTA, whole.value.quotas ?? [])
-      : { name: `quota ${PROJECT_QUOTA}`, isOk: true, detail: `not readable: ${whole.refusal.message}` },
+      : { name: `quota ${PROJECT_QUOTA}`, isOk: true, detail: `not readable: ${whole.error.message}` },
     { name: 'launch permissions', isOk: true, detail: 'not checked, because GCE has no dry run; read access works' },
   ];
 }
 
-function machinesFinding(listed: Answer<Listing>, region: string): CloudFinding {
-  const refusal = listed.ok ? listed.value.unseen : listed.refusal;
+function machinesFinding(listed: GceResult<GceListing>, region: string): CloudFinding {
+  const refusal = listed.ok ? listed.value.incompleteError : listed.error;
   if (refusal !== null) return failed('machines', refusal);
   return { name: 'machines', isOk: true, detail: `${listed.ok ? listed.value.machines.length : 0} launched by quilt-swarm in ${region}` };
 }
@@ -183,4 +195,4 @@ function quotaFinding(metric: string, quotas: Quotas): CloudFinding {
   return { name, isOk, detail: `${usage} of ${limit} are in use`, ...(isOk ? {} : { remedy }) };
 }
 
-const failed = (name: string, { message, hint }: Refusal): CloudFinding => ({ name, isOk: false, detail: message, remedy: hint ?? '' });
+const failed = (name: string, { message, hint }: CloudError): CloudFinding => ({ name, isOk: false, detail: message, remedy: hint ?? '' });

@@ -9,9 +9,9 @@ import { spawn } from 'node:child_process';
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { startTicksOf } from '../../../node/programs/process-facts.ts';
-import type { LaunchOrder } from '../../cloud.ts';
+import type { CloudLaunchRequest } from '../../cloud.ts';
 
-interface MachineFacts {
+interface LocalInstanceState {
   readonly id: string;
   readonly runId: string;
   readonly orderId: string;
@@ -23,20 +23,20 @@ interface MachineFacts {
   readonly startTicks: string;
 }
 
-export interface Machine extends MachineFacts {
+export interface LocalInstance extends LocalInstanceState {
   readonly folder: string;
   isAlive(): boolean;
 }
 
-const FACTS_FILE = 'machine.json';
+const STATE_FILE = 'machine.json';
 /** The extracted program (150 MB), and the archive that a committee instance serves. */
-const PROGRAM = ['machine/runtime', 'machine/dist', 'machine/bundle.tar.gz'];
+const PROGRAM_PATHS = ['machine/runtime', 'machine/dist', 'machine/bundle.tar.gz'];
 
 /**
  * The first two kill the group (without `--`, which dash parses as a number). `systemd-run` and `shutdown` fail, so
  * that the kill timer falls back to the boot script's `sleep`, inside the group.
  */
-const STAND_INS: Readonly<Record<string, string>> = {
+const MOCK_COMMANDS: Readonly<Record<string, string>> = {
   poweroff: 'kill -9 "-$QUILT_MACHINE"',
   systemctl: 'kill -9 "-$QUILT_MACHINE"',
   shutdown: 'exit 1',
@@ -45,22 +45,27 @@ const STAND_INS: Readonly<Record<string, string>> = {
 };
 
 /** Kills whatever the script left running. `wait` is repeated because a forwarded signal interrupts it. */
-const POWER = `QUILT_MACHINE=$$; export QUILT_MACHINE
+const SUPERVISOR_SCRIPT = `QUILT_MACHINE=$$; export QUILT_MACHINE
 /bin/sh ./boot.sh & script=$!
 trap 'kill -TERM "$script"' TERM
 wait "$script"
 while kill -0 "$script" 2>/dev/null; do wait "$script"; done
 kill -9 "-$$"`;
 
-export function startMachine(stateFolder: string, id: string, order: LaunchOrder, systemPath = '/usr/local/bin:/usr/bin:/bin'): Machine {
+export function startLocalInstance(
+  stateFolder: string,
+  id: string,
+  request: CloudLaunchRequest,
+  systemPath = '/usr/local/bin:/usr/bin:/bin',
+): LocalInstance {
   const folder = resolve(stateFolder, id);
   const bin = join(folder, 'bin');
   mkdirSync(bin, { recursive: true, mode: 0o700 });
-  for (const [name, body] of Object.entries(STAND_INS)) writeFileSync(join(bin, name), `#!/bin/sh\n${body}\n`, { mode: 0o700 });
-  writeFileSync(join(folder, 'boot.sh'), order.userData, { mode: 0o700 });
+  for (const [name, body] of Object.entries(MOCK_COMMANDS)) writeFileSync(join(bin, name), `#!/bin/sh\n${body}\n`, { mode: 0o700 });
+  writeFileSync(join(folder, 'boot.sh'), request.userData, { mode: 0o700 });
   const output = openSync(join(folder, 'output.log'), 'a', 0o600);
   // The instance gets a clean environment, without the launcher's variables or credentials.
-  const child = spawn('/bin/sh', ['-c', POWER], {
+  const child = spawn('/bin/sh', ['-c', SUPERVISOR_SCRIPT], {
     cwd: folder,
     detached: true,
     stdio: ['ignore', output, output],
@@ -71,29 +76,29 @@ export function startMachine(stateFolder: string, id: string, order: LaunchOrder
     // The shell did not start. The state below has no process, so the caller reports the failure.
   });
   child.unref();
-  const { runId, orderId, expiresWallMs, region } = order;
+  const { runId, orderId, expiresWallMs, region } = request;
   const pid = child.pid ?? -1;
-  const machineType = order.machineTypes[0] ?? '';
-  const facts: MachineFacts = { id, runId, orderId, expiresWallMs, region, machineType, pid, startTicks: startTicksOf(pid) };
-  writeFileSync(join(folder, `${FACTS_FILE}.part`), `${JSON.stringify(facts)}\n`, { mode: 0o600, flush: true });
-  renameSync(join(folder, `${FACTS_FILE}.part`), join(folder, FACTS_FILE));
-  return machineOf(facts, folder);
+  const machineType = request.machineTypes[0] ?? '';
+  const state: LocalInstanceState = { id, runId, orderId, expiresWallMs, region, machineType, pid, startTicks: startTicksOf(pid) };
+  writeFileSync(join(folder, `${STATE_FILE}.part`), `${JSON.stringify(state)}\n`, { mode: 0o600, flush: true });
+  renameSync(join(folder, `${STATE_FILE}.part`), join(folder, STATE_FILE));
+  return machineOf(state, folder);
 }
 
-const machineOf = (facts: MachineFacts, folder: string): Machine => ({ ...facts, folder, isAlive: () => isAlive(facts) });
+const machineOf = (state: LocalInstanceState, folder: string): LocalInstance => ({ ...state, folder, isAlive: () => isAlive(state) });
 
 /** Misses instances whose state file was never written. Their kill timer terminates them. */
-export function readMachines(stateFolder: string): Machine[] {
+export function readLocalInstances(stateFolder: string): LocalInstance[] {
   if (!existsSync(stateFolder)) return [];
   return readdirSync(stateFolder)
     .sort()
     .map((name) => resolve(stateFolder, name))
-    .filter((folder) => existsSync(join(folder, FACTS_FILE)))
-    .map((folder) => machineOf(JSON.parse(readFileSync(join(folder, FACTS_FILE), 'utf8')) as MachineFacts, folder));
+    .filter((folder) => existsSync(join(folder, STATE_FILE)))
+    .map((folder) => machineOf(JSON.parse(readFileSync(join(folder, STATE_FILE), 'utf8')) as LocalInstanceState, folder));
 }
 
 /** SIGTERM goes to the leader, which forwards it and kills the group once the script exits. SIGKILL goes to the whole group. */
-export function endMachine(machine: Machine, signal: 'SIGTERM' | 'SIGKILL'): void {
+export function signalLocalInstance(machine: LocalInstance, signal: 'SIGTERM' | 'SIGKILL'): void {
   if (!machine.isAlive()) return;
   try {
     process.kill(signal === 'SIGKILL' || !isLeaderAlive(machine) ? -machine.pid : machine.pid, signal);
@@ -104,15 +109,15 @@ export function endMachine(machine: Machine, signal: 'SIGTERM' | 'SIGKILL'): voi
 }
 
 /** Deletes the program files. Logs and data are small and are kept, because they show why an instance failed to join. */
-export function dropProgram({ folder }: Machine): void {
-  for (const part of PROGRAM) rmSync(join(folder, part), { recursive: true, force: true });
+export function deleteProgramFiles({ folder }: LocalInstance): void {
+  for (const part of PROGRAM_PATHS) rmSync(join(folder, part), { recursive: true, force: true });
 }
 
 /** Also true if only the leader was killed: a group ID is not reused while the group has a process. */
-function isAlive(facts: MachineFacts): boolean {
-  const { pid, startTicks } = facts;
+function isAlive(state: LocalInstanceState): boolean {
+  const { pid, startTicks } = state;
   if (pid <= 0 || startTicks === '') return false;
-  if (isLeaderAlive(facts)) return true;
+  if (isLeaderAlive(state)) return true;
   // The PID was reused, so the group belongs to another process.
   if (startTicksOf(pid) !== '') return false;
   try {
@@ -124,5 +129,5 @@ function isAlive(facts: MachineFacts): boolean {
   }
 }
 
-const isLeaderAlive = ({ pid, startTicks }: MachineFacts): boolean => startTicksOf(pid) === startTicks;
+const isLeaderAlive = ({ pid, startTicks }: LocalInstanceState): boolean => startTicksOf(pid) === startTicks;
 const isGone = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ESRCH';

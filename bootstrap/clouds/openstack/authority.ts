@@ -13,7 +13,7 @@ const CERTIFICATES = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/
 const SENT_CHARS_MAX = 6_000;
 
 /** Returns the certificates that instances need, or an empty string. Fails with QUILT_OS_CREDENTIALS. */
-export function trustAuthority(environment: CloudComponents['environment']): Result<string> {
+export function trustCaCertificate(environment: CloudComponents['environment']): Result<string> {
   const path = environment('OS_CACERT') ?? '';
   if (path === '') return ok('');
   const hint = 'it must be the PEM file of the CA that signed the provider’s certificate';

@@ -16,7 +16,7 @@ type Values = Readonly<Record<string, unknown>>;
 const isMap = (value: unknown): value is Values => typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Returns the paths in the search order of OpenStack's tools. */
-const placesOf = (environment: Environment): readonly string[] => {
+const searchPaths = (environment: Environment): readonly string[] => {
   const named = environment('OS_CLIENT_CONFIG_FILE');
   const folders = ['.', join(environment('XDG_CONFIG_HOME') ?? join(homedir(), '.config'), 'openstack'), '/etc/openstack'];
   return [
@@ -62,8 +62,8 @@ export function withNamedCloud(environment: Environment): Result<Environment> {
   const name = environment('OS_CLOUD') ?? '';
   if (name === '') return ok(environment);
   const refuse = (message: string, hint: string) => fail({ code: 'QUILT_OS_CREDENTIALS', message, hint });
-  const places = placesOf(environment);
-  for (const path of places) {
+  const paths = searchPaths(environment);
+  for (const path of paths) {
     try {
       const clouds = cloudsIn(path);
       if (clouds === null) continue;
@@ -78,5 +78,5 @@ export function withNamedCloud(environment: Environment): Result<Environment> {
       );
     }
   }
-  return refuse(`OS_CLOUD is ${name}, but no clouds.yaml was found`, `searched ${places.join(', ')}`);
+  return refuse(`OS_CLOUD is ${name}, but no clouds.yaml was found`, `searched ${paths.join(', ')}`);
 }

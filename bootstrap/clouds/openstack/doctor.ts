@@ -1,36 +1,36 @@
 // The checks of `doctor --cloud openstack`: the credentials, the resources that a launch needs in the region, and the
 // remaining quotas. All calls are read-only, because OpenStack has no dry run.
 
-import type { CloudFinding, Refusal } from '../../cloud.ts';
-import { addressQuota, type Limits, quotasOf } from './order-checks.ts';
-import { findImage, findNetworks, listServers, type Place } from './place.ts';
+import type { CloudError, CloudFinding } from '../../cloud.ts';
+import { addressQuota, type NovaLimits, quotasOf } from './order-checks.ts';
+import { findImage, findNetworks, listServers, type OpenStackContext } from './place.ts';
 
-export async function checkPlace(place: Place): Promise<readonly CloudFinding[]> {
-  const { api, region, settings } = place;
+export async function checkOpenStackRegion(context: OpenStackContext): Promise<readonly CloudFinding[]> {
+  const { api, region, settings } = context;
   const session = await api.session();
   // All further checks would fail with the same error.
-  if (!session.ok) return [failed('credentials', session.refusal)];
+  if (!session.ok) return [failed('credentials', session.error)];
   const compute = await api.endpoint('compute');
   const opened: CloudFinding = { name: 'credentials', isOk: true, detail: `valid for project ${session.value.projectId}` };
-  if (!compute.ok) return [opened, failed('region', compute.refusal)];
+  if (!compute.ok) return [opened, failed('region', compute.error)];
   const [machines, image, networks, limits] = await Promise.all([
-    listServers(place, null),
-    findImage(place, null),
-    findNetworks(place),
-    api.call<Limits>({ service: 'compute', path: '/limits', doing: 'get the quotas' }),
+    listServers(context, null),
+    findImage(context, null),
+    findNetworks(context),
+    api.call<NovaLimits>({ service: 'compute', path: '/limits', action: 'get the quotas' }),
   ]);
-  const addresses = settings.isClassic ? null : await addressQuota(place);
+  const addresses = settings.isClassic ? null : await addressQuota(context);
   return [
     opened,
     { name: 'region', isOk: true, detail: `${region}: ${compute.value}` },
     machines.ok
       ? { name: 'machines', isOk: true, detail: `${machines.value.length} launched by quilt-swarm` }
-      : failed('machines', machines.refusal),
-    image.ok ? { name: 'image', isOk: true, detail: image.value.name } : failed('image', image.refusal),
-    networks.ok ? { name: 'network', isOk: true, detail: networks.value.chosen.join(', ') } : failed('network', networks.refusal),
+      : failed('machines', machines.error),
+    image.ok ? { name: 'image', isOk: true, detail: image.value.name } : failed('image', image.error),
+    networks.ok ? { name: 'network', isOk: true, detail: networks.value.chosen.join(', ') } : failed('network', networks.error),
     ...(limits.ok
       ? [...quotasOf(limits.value), ...(addresses === null ? [] : [addresses])].map(quotaFinding)
-      : [failed('quotas', limits.refusal)]),
+      : [failed('quotas', limits.error)]),
     { name: 'launch permissions', isOk: true, detail: 'not checked, because OpenStack has no dry run; read access works' },
   ];
 }
@@ -46,4 +46,4 @@ function quotaFinding({ what, used, limit }: { readonly what: string; readonly u
   };
 }
 
-const failed = (name: string, { message, hint }: Refusal): CloudFinding => ({ name, isOk: false, detail: message, remedy: hint ?? '' });
+const failed = (name: string, { message, hint }: CloudError): CloudFinding => ({ name, isOk: false, detail: message, remedy: hint ?? '' });

@@ -3,10 +3,10 @@
 // about to expire or is rejected, and concurrent calls share one login. profiles.ts selects the credentials. A v2.0
 // catalog is converted to the v3 form.
 
-import type { CloudComponents, Refusal } from '../../cloud.ts';
-import { errorIn, refusalOf, type VendorError } from './refusals.ts';
+import type { CloudComponents, CloudError } from '../../cloud.ts';
+import { type OpenStackApiError, parseOpenStackError, toOpenStackError } from './refusals.ts';
 
-export interface Endpoint {
+export interface CatalogEndpoint {
   readonly type: string;
   readonly name: string;
   readonly region: string;
@@ -14,16 +14,16 @@ export interface Endpoint {
   readonly url: string;
 }
 
-export interface Session {
+export interface KeystoneSession {
   readonly token: string;
   readonly userId: string;
   readonly projectId: string;
   /** Expiry as Unix time in ms. */
-  readonly endsWallMs: number;
-  readonly endpoints: readonly Endpoint[];
+  readonly expiresWallMs: number;
+  readonly endpoints: readonly CatalogEndpoint[];
 }
 
-export interface Login {
+export interface KeystoneLogin {
   readonly form: 'v3' | 'rackspace-v2';
   /** Versioned URL without a trailing slash. */
   readonly url: string;
@@ -32,29 +32,29 @@ export interface Login {
   readonly canDelegate: boolean;
 }
 
-export type Answer<T> =
+export type OpenStackResult<T> =
   | { readonly ok: true; readonly value: T }
   /** `isAmbiguous` means that the call may have been executed. `status` is the HTTP status. */
-  | { readonly ok: false; readonly refusal: Refusal; readonly isUnclear?: boolean; readonly status?: number | null };
+  | { readonly ok: false; readonly error: CloudError; readonly isAmbiguous?: boolean; readonly status?: number | null };
 
-export interface Sessions {
-  readonly login: Login;
-  get(): Promise<{ readonly session: Session } | { readonly error: VendorError }>;
+export interface KeystoneSessions {
+  readonly login: KeystoneLogin;
+  get(): Promise<{ readonly session: KeystoneSession } | { readonly error: OpenStackApiError }>;
   /** Discards a token that the API rejected. */
-  forget(token: string): void;
+  invalidate(token: string): void;
 }
 
 /** A token that expires while a call is in flight would cost a retry. */
 const MARGIN_MS = 60_000;
 const LOGIN_MS_MAX = 30_000;
 
-export function createSessions(login: Login, { wallNowMs }: Pick<CloudComponents, 'wallNowMs'>): Sessions {
-  let current: Session | null = null;
-  let pending: ReturnType<Sessions['get']> | null = null;
+export function createKeystoneSessions(login: KeystoneLogin, { wallNowMs }: Pick<CloudComponents, 'wallNowMs'>): KeystoneSessions {
+  let current: KeystoneSession | null = null;
+  let pending: ReturnType<KeystoneSessions['get']> | null = null;
   return {
     login,
     async get() {
-      if (current !== null && current.endsWallMs - MARGIN_MS > wallNowMs()) return { session: current };
+      if (current !== null && current.expiresWallMs - MARGIN_MS > wallNowMs()) return { session: current };
       pending ??= logIn(login).finally(() => {
         pending = null;
       });
@@ -62,37 +62,48 @@ export function createSessions(login: Login, { wallNowMs }: Pick<CloudComponents
       if ('session' in done) current = done.session;
       return done;
     },
-    forget(token) {
+    invalidate(token) {
       if (current?.token === token) current = null;
     },
   };
 }
 
-async function logIn({ form, url, body }: Login): Promise<{ readonly session: Session } | { readonly error: VendorError }> {
+async function logIn({
+  form,
+  url,
+  body,
+}: KeystoneLogin): Promise<{ readonly session: KeystoneSession } | { readonly error: OpenStackApiError }> {
   try {
-    const answer = await fetch(form === 'v3' ? `${url}/auth/tokens` : `${url}/tokens`, {
+    const response = await fetch(form === 'v3' ? `${url}/auth/tokens` : `${url}/tokens`, {
       method: 'POST',
       redirect: 'error',
       signal: AbortSignal.timeout(LOGIN_MS_MAX),
       body: JSON.stringify(body),
       headers: { 'content-type': 'application/json', accept: 'application/json' },
     });
-    const text = await answer.text();
-    if (!answer.ok) return { error: errorIn(answer.status, text, answer.headers.get('retry-after')) };
-    const read = form === 'v3' ? sessionOfV3(answer.headers.get('x-subject-token') ?? '', text) : sessionOfV2(text);
-    if (read.token === '' || Number.isNaN(read.endsWallMs)) return { error: strange('the identity service returned no token') };
+    const text = await response.text();
+    if (!response.ok) return { error: parseOpenStackError(response.status, text, response.headers.get('retry-after')) };
+    const read = form === 'v3' ? sessionOfV3(response.headers.get('x-subject-token') ?? '', text) : sessionOfV2(text);
+    if (read.token === '' || Number.isNaN(read.expiresWallMs))
+      return { error: malformedResponse('the identity service returned no token') };
     return { session: read };
   } catch (error) {
     return { error: networkError(error as Error) };
   }
 }
 
-const strange = (message: string): VendorError => ({ status: 500, word: '', message, retryAfterMs: null });
+const malformedResponse = (message: string): OpenStackApiError => ({ status: 500, reason: '', message, retryAfterMs: null });
 
 /** Converts a fetch error. Also handles a malformed response body. */
-export function networkError({ message, cause, name }: Error): VendorError {
-  if (name === 'SyntaxError' || (name === 'TypeError' && cause === undefined)) return strange(`cannot parse the response: ${message}`);
-  return { status: null, word: 'network', message: cause instanceof Error ? cause.message || String(cause) : message, retryAfterMs: null };
+export function networkError({ message, cause, name }: Error): OpenStackApiError {
+  if (name === 'SyntaxError' || (name === 'TypeError' && cause === undefined))
+    return malformedResponse(`cannot parse the response: ${message}`);
+  return {
+    status: null,
+    reason: 'network',
+    message: cause instanceof Error ? cause.message || String(cause) : message,
+    retryAfterMs: null,
+  };
 }
 
 interface TokenV3 {
@@ -108,12 +119,12 @@ interface TokenV3 {
   };
 }
 
-function sessionOfV3(token: string, text: string): Session {
+function sessionOfV3(token: string, text: string): KeystoneSession {
   const { expires_at = '', user, project, catalog = [] } = (JSON.parse(text) as TokenV3).token ?? {};
   const endpoints = catalog.flatMap(({ type = '', name = '', endpoints: all = [] }) =>
-    all.map(({ region = '', interface: face = '', url = '' }) => ({ type, name, region, interface: face, url })),
+    all.map(({ region = '', interface: endpointInterface = '', url = '' }) => ({ type, name, region, interface: endpointInterface, url })),
   );
-  return { token, userId: user?.id ?? '', projectId: project?.id ?? '', endsWallMs: Date.parse(expires_at), endpoints };
+  return { token, userId: user?.id ?? '', projectId: project?.id ?? '', expiresWallMs: Date.parse(expires_at), endpoints };
 }
 
 interface AccessV2 {
@@ -129,7 +140,7 @@ interface AccessV2 {
 }
 
 /** The catalog also lists Rackspace's first-generation servers, with the same type but no region. */
-function sessionOfV2(text: string): Session {
+function sessionOfV2(text: string): KeystoneSession {
   const { token, user, serviceCatalog = [] } = (JSON.parse(text) as AccessV2).access ?? {};
   const endpoints = serviceCatalog.flatMap(({ type = '', name = '', endpoints: all = [] }) =>
     all.flatMap(({ region = '', publicURL = '', internalURL = '' }) => [
@@ -137,8 +148,8 @@ function sessionOfV2(text: string): Session {
       { type, name, region, interface: 'internal', url: internalURL },
     ]),
   );
-  const endsWallMs = Date.parse(token?.expires ?? '');
-  return { token: token?.id ?? '', userId: user?.id ?? '', projectId: token?.tenant?.id ?? '', endsWallMs, endpoints };
+  const expiresWallMs = Date.parse(token?.expires ?? '');
+  return { token: token?.id ?? '', userId: user?.id ?? '', projectId: token?.tenant?.id ?? '', expiresWallMs, endpoints };
 }
 
-export const refusedLogin = (vendor: string, error: VendorError): Refusal => refusalOf(vendor, 'log in', error);
+export const keystoneLoginError = (provider: string, error: OpenStackApiError): CloudError => toOpenStackError(provider, 'log in', error);

@@ -9,78 +9,78 @@ import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import {
   type Cloud,
   type CloudComponents,
+  type CloudError,
+  type CloudLaunchRequest,
   type CloudType,
-  type LaunchOrder,
   type LaunchPlan,
   openPortsOf,
-  type Refusal,
 } from '../../cloud.ts';
-import { createApi } from './api.ts';
-import { checkPlace } from './doctor.ts';
-import { endRun } from './ending.ts';
-import { createSessions, type Login, type Sessions } from './identity.ts';
-import { launchOrder } from './launching.ts';
-import { wrongForm, wrongForVendor } from './order-checks.ts';
+import { createOpenStackApi } from './api.ts';
+import { checkOpenStackRegion } from './doctor.ts';
+import { terminateOpenStackRun } from './ending.ts';
+import { createKeystoneSessions, type KeystoneLogin, type KeystoneSessions } from './identity.ts';
+import { launchOpenStackInstances } from './launching.ts';
+import { validateOpenStackRequest, validateOpenStackRequestOffline } from './order-checks.ts';
 import { renderAccessRules } from './permissions.ts';
-import { listServers, type Place } from './place.ts';
-import { openstackSettings, rackspaceSettings, type SettingsOf } from './profiles.ts';
+import { listServers, type OpenStackContext } from './place.ts';
+import { openstackSettings, rackspaceSettings, type SettingsForRegion } from './profiles.ts';
 import { USER_DATA_BYTES_MAX } from './server.ts';
-import { groupName, listSurroundings } from './surroundings.ts';
+import { groupName, listOpenStackNetworkResources } from './surroundings.ts';
 
-type OpenPlace = (
+type OpenRegion = (
   region: string,
-) => { readonly ok: true; readonly value: Place } | { readonly ok: false; readonly refusals: readonly Refusal[] };
+) => { readonly ok: true; readonly value: OpenStackContext } | { readonly ok: false; readonly errors: readonly CloudError[] };
 
-function createCloud(vendor: string, openPlace: OpenPlace): Cloud {
+function createCloud(provider: string, openRegion: OpenRegion): Cloud {
   return {
-    async validate(order, earlier = []) {
-      const place = openPlace(order.region);
-      if (!place.ok) return place.refusals;
-      const wrong = wrongForm(vendor, place.value.settings.isClassic, order);
-      return wrong.length > 0 ? wrong : wrongForVendor(place.value, order, earlier);
+    async validate(request, earlier = []) {
+      const context = openRegion(request.region);
+      if (!context.ok) return context.errors;
+      const wrong = validateOpenStackRequestOffline(provider, context.value.settings.isClassic, request);
+      return wrong.length > 0 ? wrong : validateOpenStackRequest(context.value, request, earlier);
     },
-    plan(order) {
-      const place = openPlace(order.region);
-      const { isClassic = false, login } = place.ok ? place.value.settings : {};
-      return planOf(order, isClassic, login?.canDelegate === true);
+    plan(request) {
+      const context = openRegion(request.region);
+      const { isClassic = false, login } = context.ok ? context.value.settings : {};
+      return planOf(request, isClassic, login?.canDelegate === true);
     },
-    async launch(order, signal) {
-      const place = openPlace(order.region);
-      if (!place.ok) return { instances: [], refusals: place.refusals };
-      const wrong = wrongForm(vendor, place.value.settings.isClassic, order);
-      if (wrong.length > 0 || signal.aborted) return { instances: [], refusals: wrong };
-      return launchOrder(place.value, order, signal);
+    async launch(request, signal) {
+      const context = openRegion(request.region);
+      if (!context.ok) return { instances: [], errors: context.errors };
+      const wrong = validateOpenStackRequestOffline(provider, context.value.settings.isClassic, request);
+      if (wrong.length > 0 || signal.aborted) return { instances: [], errors: wrong };
+      return launchOpenStackInstances(context.value, request, signal);
     },
     async list({ region, runId }) {
-      const place = openPlace(region);
-      if (!place.ok) return fail(...place.refusals);
-      const listed = await listServers(place.value, runId);
-      return listed.ok ? ok(listed.value.map(({ instance }) => instance)) : fail(listed.refusal);
+      const context = openRegion(region);
+      if (!context.ok) return fail(...context.errors);
+      const listed = await listServers(context.value, runId);
+      return listed.ok ? ok(listed.value.map(({ instance }) => instance)) : fail(listed.error);
     },
-    async surroundings(region) {
-      const place = openPlace(region);
-      return place.ok ? listSurroundings(place.value) : fail(...place.refusals);
+    async listNetworkResources(region) {
+      const context = openRegion(region);
+      return context.ok ? listOpenStackNetworkResources(context.value) : fail(...context.errors);
     },
     async terminate({ region, runId }, ids, untilWallMs) {
-      const place = openPlace(region);
-      return place.ok ? endRun(place.value, runId, ids, untilWallMs) : { ended: [], refusals: place.refusals };
+      const context = openRegion(region);
+      return context.ok ? terminateOpenStackRun(context.value, runId, ids, untilWallMs) : { terminated: [], errors: context.errors };
     },
     async account(region) {
-      const place = openPlace(region);
-      if (!place.ok) return fail(...place.refusals);
-      const session = await place.value.api.session();
-      return session.ok ? ok(session.value.projectId) : fail(session.refusal);
+      const context = openRegion(region);
+      if (!context.ok) return fail(...context.errors);
+      const session = await context.value.api.session();
+      return session.ok ? ok(session.value.projectId) : fail(session.error);
     },
     async check(region) {
-      const place = openPlace(region);
-      if (place.ok) return checkPlace(place.value);
-      return place.refusals.map(({ message, hint = '' }) => ({ name: 'settings', isOk: false, detail: message, remedy: hint }));
+      const context = openRegion(region);
+      if (context.ok) return checkOpenStackRegion(context.value);
+      return context.errors.map(({ message, hint = '' }) => ({ name: 'settings', isOk: false, detail: message, remedy: hint }));
     },
   };
 }
 
-function planOf(order: LaunchOrder, isClassic: boolean, canDelegate: boolean): LaunchPlan {
-  const { count, meshPort, address } = order;
+function planOf(request: CloudLaunchRequest, isClassic: boolean, canDelegate: boolean): LaunchPlan {
+  const { count, meshPort, address } = request;
   const notes = [`${count} instances, one call each; metadata quilt-run, quilt-order and quilt-expires on each`];
   if (canDelegate)
     notes.push(
@@ -89,8 +89,9 @@ function planOf(order: LaunchOrder, isClassic: boolean, canDelegate: boolean): L
   else notes.push('a powered-off instance is still billed until it is deleted, at the end of the launch or by quilt-swarm reap');
   if (isClassic)
     notes.push("no firewall: Rackspace's classic cloud has none for public addresses, so the image must keep its ports closed");
-  else if (meshPort > 0) notes.push(`security group ${groupName(order)}: TCP port ${openPortsOf(order).join(' and ')}, open to anywhere`);
-  else notes.push(`security group ${groupName(order)}: no inbound traffic; without a mesh port, nodes only make outbound connections`);
+  else if (meshPort > 0)
+    notes.push(`security group ${groupName(request)}: TCP port ${openPortsOf(request).join(' and ')}, open to anywhere`);
+  else notes.push(`security group ${groupName(request)}: no inbound traffic; without a mesh port, nodes only make outbound connections`);
   if (address === 'reserved' && isClassic) notes.push('each instance has a dedicated public address for its lifetime');
   else if (address === 'reserved') notes.push(`${count} floating IP addresses, released at teardown`);
   else if (!isClassic)
@@ -100,46 +101,52 @@ function planOf(order: LaunchOrder, isClassic: boolean, canDelegate: boolean): L
   return { batches: Array.from({ length: count }, () => 1), notes };
 }
 
-function opener(vendor: string, settingsOf: SettingsOf, components: CloudComponents): OpenPlace {
-  const places = new Map<string, Place>();
+function createRegionOpener(provider: string, settingsOf: SettingsForRegion, components: CloudComponents): OpenRegion {
+  const contexts = new Map<string, OpenStackContext>();
   // Regions of one provider share a login.
-  const sessions = new Map<string, Sessions>();
-  const sessionsOf = (login: Login): Sessions => {
-    const known = sessions.get(login.url) ?? createSessions(login, components);
+  const sessions = new Map<string, KeystoneSessions>();
+  const sessionsOf = (login: KeystoneLogin): KeystoneSessions => {
+    const known = sessions.get(login.url) ?? createKeystoneSessions(login, components);
     sessions.set(login.url, known);
     return known;
   };
   return (region) => {
-    const known = places.get(region);
+    const known = contexts.get(region);
     if (known !== undefined) return { ok: true, value: known };
     const settings = settingsOf(region);
-    if (!settings.ok) return { ok: false, refusals: settings.problems.map((problem) => ({ ...problem, cause: 'credentials' })) };
-    const api = createApi({ vendor, region, sessions: sessionsOf(settings.value.login), interface: settings.value.interface, components });
-    const place: Place = { api, vendor, region, settings: settings.value, components };
-    places.set(region, place);
-    return { ok: true, value: place };
+    if (!settings.ok) return { ok: false, errors: settings.problems.map((problem) => ({ ...problem, cause: 'credentials' })) };
+    const api = createOpenStackApi({
+      provider,
+      region,
+      sessions: sessionsOf(settings.value.login),
+      interface: settings.value.interface,
+      components,
+    });
+    const context: OpenStackContext = { api, provider, region, settings: settings.value, components };
+    contexts.set(region, context);
+    return { ok: true, value: context };
   };
 }
 
 function typeOf(
   name: string,
   summary: string,
-  settingsFrom: (environment: CloudComponents['environment']) => Result<SettingsOf>,
+  settingsFrom: (environment: CloudComponents['environment']) => Result<SettingsForRegion>,
 ): CloudType {
   return {
     name,
     summary,
-    selfEnd: 'credential',
+    selfTermination: 'credential',
     userDataBytesMax: USER_DATA_BYTES_MAX,
     markets: ['on-demand'],
     boot: 'cloud-init',
     // The node has the whole instance.
     joinFlags: () => [],
-    ...(name === 'openstack' ? { leastRights: renderAccessRules } : {}),
+    ...(name === 'openstack' ? { minimumPermissions: renderAccessRules } : {}),
     accountVariables: name === 'openstack' ? ['OS_CLOUD', 'OS_AUTH_URL', 'OS_PROJECT_ID', 'OS_PROJECT_NAME'] : ['RACKSPACE_PROJECT_NAME'],
     async create(components) {
       const settingsOf = settingsFrom(components.environment);
-      return settingsOf.ok ? ok(createCloud(name, opener(name, settingsOf.value, components))) : settingsOf;
+      return settingsOf.ok ? ok(createCloud(name, createRegionOpener(name, settingsOf.value, components))) : settingsOf;
     },
   };
 }

@@ -5,172 +5,181 @@
 // candidate in the next round. Any other error stops the launch, because every instance would get it. Duplicates of a
 // name are deleted.
 
-import type { Instance, LaunchOrder, LaunchOutcome, Refusal } from '../../cloud.ts';
-import type { Answer } from './identity.ts';
-import { findFacts, type ListedServer, listServers, type Place } from './place.ts';
-import { causeOfFault, refusal } from './refusals.ts';
-import { letEndThemselves, userDataFor } from './self-end.ts';
-import { type Candidate, isAlive, type LaunchFacts, type Server, serverBody, serverName } from './server.ts';
-import { ensureGroup, floatingAddressesOf, provideAddress } from './surroundings.ts';
+import type { CloudError, CloudLaunchRequest, Instance, LaunchOutcome } from '../../cloud.ts';
+import type { OpenStackResult } from './identity.ts';
+import { type ListedServer, listServers, type OpenStackContext, resolveLaunchResources } from './place.ts';
+import { causeOfFault, openStackError } from './refusals.ts';
+import { enableSelfDelete, userDataFor } from './self-end.ts';
+import { isAlive, type LaunchResources, type NovaPlacement, type NovaServer, serverBody, serverName } from './server.ts';
+import { assignFloatingIp, ensureGroup, listFloatingIps } from './surroundings.ts';
 
-interface Asked {
-  readonly candidate: Candidate;
-  readonly isOneByOne: boolean;
+interface Attempt {
+  readonly candidate: NovaPlacement;
+  readonly isSequential: boolean;
 }
 
-interface Launch {
-  readonly place: Place;
-  readonly order: LaunchOrder;
+interface LaunchState {
+  readonly place: OpenStackContext;
+  readonly order: CloudLaunchRequest;
   readonly signal: AbortSignal;
-  readonly facts: LaunchFacts;
+  readonly facts: LaunchResources;
   readonly group: string | null;
   /** Instances by name. */
   readonly machines: Map<string, Instance>;
-  readonly asked: Map<string, Asked>;
+  readonly asked: Map<string, Attempt>;
   /** Candidates without capacity or quota, by `keyOf`. */
   readonly exhausted: Set<string>;
-  readonly refusals: Refusal[];
+  readonly errors: CloudError[];
   /** Set after an error that every instance would get. */
-  isHopeless: boolean;
+  hasFatalError: boolean;
   /**
    * Near a quota limit, concurrent requests may all fail although some would fit. After the first quota error,
    * instances are therefore created sequentially.
    */
-  isOneByOne: boolean;
+  isSequential: boolean;
 }
 
-const LOOK_MS = 2_000;
+const POLL_MS = 2_000;
 /** A degraded cloud builds for minutes. Instances that are still building after the last poll are returned as pending. */
-const LOOKS_MAX = 150;
+const POLLS_MAX = 150;
 /** Lists can lag, so an instance counts as gone only after it is missing from this many consecutive lists. */
-const UNSEEN_MAX = 5;
+const MISSED_LISTS_MAX = 5;
 /** A failed list does not indicate the servers' state. After this many consecutive failures, their last known state is kept. */
-const FAILED_LOOKS_MAX = 5;
+const FAILED_POLLS_MAX = 5;
 
-export async function launchOrder(place: Place, ordered: LaunchOrder, signal: AbortSignal): Promise<LaunchOutcome> {
-  const found = await findFacts(place, ordered);
-  if (!found.ok) return { instances: [], refusals: [found.refusal] };
+export async function launchOpenStackInstances(
+  context: OpenStackContext,
+  ordered: CloudLaunchRequest,
+  signal: AbortSignal,
+): Promise<LaunchOutcome> {
+  const found = await resolveLaunchResources(context, ordered);
+  if (!found.ok) return { instances: [], errors: [found.error] };
   const { floatingNetwork, ...facts } = found.value;
-  const userData = await userDataFor(place, ordered);
-  if (!userData.ok) return { instances: [], refusals: [userData.refusal] };
-  const order = { ...ordered, userData: userData.value };
-  const known = await listServers(place, order.runId);
-  if (!known.ok) return { instances: [], refusals: [known.refusal] };
-  if (signal.aborted) return { instances: [], refusals: [] };
-  const group = place.settings.isClassic ? null : await ensureGroup(place, order, signal);
-  if (group?.ok === false) return { instances: [], refusals: [group.refusal] };
-  const launch: Launch = {
-    place,
-    order,
+  const userData = await userDataFor(context, ordered);
+  if (!userData.ok) return { instances: [], errors: [userData.error] };
+  const request = { ...ordered, userData: userData.value };
+  const known = await listServers(context, request.runId);
+  if (!known.ok) return { instances: [], errors: [known.error] };
+  if (signal.aborted) return { instances: [], errors: [] };
+  const group = context.settings.isClassic ? null : await ensureGroup(context, request, signal);
+  if (group?.ok === false) return { instances: [], errors: [group.error] };
+  const launch: LaunchState = {
+    place: context,
+    order: request,
     signal,
     facts,
     group: group?.value ?? null,
     machines: new Map(),
     asked: new Map(),
     exhausted: new Set(),
-    refusals: [],
-    isHopeless: false,
-    isOneByOne: false,
+    errors: [],
+    hasFatalError: false,
+    isSequential: false,
   };
   keepKnown(launch, known.value);
-  await inRounds(launch);
-  if (!signal.aborted) launch.refusals.push(...(await letEndThemselves(place, order, [...launch.machines.values()], signal)));
-  if (floatingNetwork !== null && !signal.aborted) await provideAddresses(launch, floatingNetwork);
-  return { instances: [...launch.machines.values()], refusals: launch.refusals };
+  await launchInRounds(launch);
+  if (!signal.aborted) launch.errors.push(...(await enableSelfDelete(context, request, [...launch.machines.values()], signal)));
+  if (floatingNetwork !== null && !signal.aborted) await assignFloatingIps(launch, floatingNetwork);
+  return { instances: [...launch.machines.values()], errors: launch.errors };
 }
 
-const namesOf = (order: LaunchOrder): readonly string[] => Array.from({ length: order.count }, (_none, index) => serverName(order, index));
+const namesOf = (request: CloudLaunchRequest): readonly string[] =>
+  Array.from({ length: request.count }, (_none, index) => serverName(request, index));
 
-function keepKnown({ order, machines }: Launch, servers: readonly ListedServer[]): void {
-  const names = namesOf(order);
+function keepKnown({ order: request, machines }: LaunchState, servers: readonly ListedServer[]): void {
+  const names = namesOf(request);
   for (const { name, instance } of servers)
     if (names.includes(name) && isAlive(instance) && !machines.has(name)) machines.set(name, instance);
 }
 
-async function inRounds(launch: Launch): Promise<void> {
-  const { order, signal, machines } = launch;
+async function launchInRounds(launch: LaunchState): Promise<void> {
+  const { order: request, signal, machines } = launch;
   for (;;) {
-    const missing = namesOf(order).flatMap((name, index) => {
-      const candidate = candidatesOf(order).find((each) => !launch.exhausted.has(keyOf(each)));
+    const missing = namesOf(request).flatMap((name, index) => {
+      const candidate = candidatesOf(request).find((each) => !launch.exhausted.has(keyOf(each)));
       return machines.has(name) || candidate === undefined ? [] : [{ name, index, candidate }];
     });
-    const isOver = (): boolean => signal.aborted || launch.isHopeless;
-    if (launch.isOneByOne) for (const each of missing) await ask(launch, each);
-    else await Promise.all(missing.map((each) => ask(launch, each)));
+    const isOver = (): boolean => signal.aborted || launch.hasFatalError;
+    if (launch.isSequential) for (const each of missing) await createServer(launch, each);
+    else await Promise.all(missing.map((each) => createServer(launch, each)));
     if (signal.aborted || !(await settle(launch))) return;
     if (missing.length === 0 || isOver()) return;
   }
 }
 
-const keyOf = ({ zone, machineType }: Candidate): string => `${zone} ${machineType}`;
+const keyOf = ({ zone, machineType }: NovaPlacement): string => `${zone} ${machineType}`;
 
 /** Tries the preferred type in every zone before the next type. */
-function candidatesOf({ zones, machineTypes }: LaunchOrder): readonly Candidate[] {
+function candidatesOf({ zones, machineTypes }: CloudLaunchRequest): readonly NovaPlacement[] {
   const places = zones.length > 0 ? zones : [null];
   return machineTypes.flatMap((machineType) => places.map((zone) => ({ zone, machineType })));
 }
 
-interface Wanted {
+interface MissingServer {
   readonly name: string;
   readonly index: number;
-  readonly candidate: Candidate;
+  readonly candidate: NovaPlacement;
 }
 
-async function ask(launch: Launch, { name, index, candidate }: Wanted): Promise<void> {
-  const { place, order, signal, facts, group, machines, asked, exhausted } = launch;
-  const { api } = place;
-  const { isOneByOne } = launch;
+async function createServer(launch: LaunchState, { name, index, candidate }: MissingServer): Promise<void> {
+  const { place: context, order: request, signal, facts, group, machines, asked, exhausted } = launch;
+  const { api } = context;
+  const { isSequential } = launch;
   const isWanted = (): boolean =>
-    !signal.aborted && !launch.isHopeless && launch.isOneByOne === isOneByOne && !exhausted.has(keyOf(candidate));
+    !signal.aborted && !launch.hasFatalError && launch.isSequential === isSequential && !exhausted.has(keyOf(candidate));
   if (!isWanted()) return;
-  const doing = `launch ${name} (${candidate.machineType}${candidate.zone === null ? '' : `, ${candidate.zone}`})`;
-  const answer = await api.lookOrMake<Instance>({
+  const action = `launch ${name} (${candidate.machineType}${candidate.zone === null ? '' : `, ${candidate.zone}`})`;
+  const result = await api.findOrCreate<Instance>({
     isAbsent: true,
     signal,
-    async look() {
-      const servers = await listServers(place, order.runId);
+    async find() {
+      const servers = await listServers(context, request.runId);
       if (!servers.ok) return servers;
       return { ok: true, value: servers.value.find((each) => each.name === name && isAlive(each.instance))?.instance ?? null };
     },
-    async make(): Promise<Answer<Instance>> {
-      const body = serverBody(order, index, candidate, facts, group);
+    async create(): Promise<OpenStackResult<Instance>> {
+      const body = serverBody(request, index, candidate, facts, group);
       const made = await api.call<{ server: { id: string } }>({
         service: 'compute',
         method: 'POST',
         path: '/servers',
         body,
-        doing,
+        action,
         isWanted,
       });
-      return made.ok ? { ok: true, value: asOrdered(order, made.value.server.id, candidate) } : made;
+      return made.ok ? { ok: true, value: pendingInstance(request, made.value.server.id, candidate) } : made;
     },
   });
-  if (answer.ok) {
-    machines.set(name, answer.value);
-    asked.set(name, { candidate, isOneByOne });
+  if (result.ok) {
+    machines.set(name, result.value);
+    asked.set(name, { candidate, isSequential });
     return;
   }
   // Another instance already recorded the error, or the launch was aborted.
   if (!isWanted()) return;
-  noteRefusal(launch, { candidate, isOneByOne }, answer.refusal);
+  recordError(launch, { candidate, isSequential }, result.error);
 }
 
-function noteRefusal(launch: Launch, { candidate, isOneByOne }: Asked, said: Refusal): void {
-  const { order, exhausted } = launch;
-  if (said.cause === 'quota' && !isOneByOne && order.count > 1) {
-    launch.isOneByOne = true;
+function recordError(launch: LaunchState, { candidate, isSequential }: Attempt, failure: CloudError): void {
+  const { order: request, exhausted } = launch;
+  if (failure.cause === 'quota' && !isSequential && request.count > 1) {
+    launch.isSequential = true;
     return;
   }
-  const isFull = ['capacity', 'quota', 'not-found'].includes(said.cause);
-  if (isFull ? !exhausted.has(keyOf(candidate)) : !launch.isHopeless) launch.refusals.push(said);
-  if (!isFull) launch.isHopeless = true;
+  const isFull = ['capacity', 'quota', 'not-found'].includes(failure.cause);
+  if (isFull ? !exhausted.has(keyOf(candidate)) : !launch.hasFatalError) launch.errors.push(failure);
+  if (!isFull) launch.hasFatalError = true;
   // Quotas are per project, so the type is exhausted in the other zones too.
-  const isShared = ({ machineType }: Candidate): boolean => said.cause === 'quota' && machineType === candidate.machineType;
-  for (const each of isFull ? candidatesOf(order).filter((other) => keyOf(other) === keyOf(candidate) || isShared(other)) : [])
+  const isShared = ({ machineType }: NovaPlacement): boolean => failure.cause === 'quota' && machineType === candidate.machineType;
+  for (const each of isFull ? candidatesOf(request).filter((other) => keyOf(other) === keyOf(candidate) || isShared(other)) : [])
     exhausted.add(keyOf(each));
 }
 
-const asOrdered = ({ runId, orderId, expiresWallMs, region }: LaunchOrder, id: string, { zone, machineType }: Candidate): Instance => ({
+const pendingInstance = (
+  { runId, orderId, expiresWallMs, region }: CloudLaunchRequest,
+  id: string,
+  { zone, machineType }: NovaPlacement,
+): Instance => ({
   id,
   runId,
   orderId,
@@ -185,27 +194,27 @@ const asOrdered = ({ runId, orderId, expiresWallMs, region }: LaunchOrder, id: s
 });
 
 /** Polls until no instance is building, and updates each to its last known state. Returns false if the list cannot be read. */
-async function settle(launch: Launch): Promise<boolean> {
-  const { place, order, signal, machines, refusals } = launch;
+async function settle(launch: LaunchState): Promise<boolean> {
+  const { place: context, order: request, signal, machines, errors } = launch;
   const unseen = new Map<string, number>();
-  let failedLooks = 0;
-  for (let look = 0; look < LOOKS_MAX && machines.size > 0 && !signal.aborted; look++) {
-    const listed = await listServers(place, order.runId);
+  let failedPolls = 0;
+  for (let poll = 0; poll < POLLS_MAX && machines.size > 0 && !signal.aborted; poll++) {
+    const listed = await listServers(context, request.runId);
     if (!listed.ok) {
-      if (++failedLooks < FAILED_LOOKS_MAX) continue;
-      refusals.push(listed.refusal);
+      if (++failedPolls < FAILED_POLLS_MAX) continue;
+      errors.push(listed.error);
       return false;
     }
-    failedLooks = 0;
-    await takeAwayDoubles(launch, listed.value);
+    failedPolls = 0;
+    await deleteDuplicates(launch, listed.value);
     for (const [name, { id }] of [...machines]) {
       const seen = listed.value.find((server) => server.id === id);
       unseen.set(name, seen === undefined ? (unseen.get(name) ?? 0) + 1 : 0);
       if (seen !== undefined && isAlive(seen.instance)) machines.set(name, seen.instance);
-      else if (seen !== undefined || unseen.get(name) === UNSEEN_MAX) await lose(launch, name, seen);
+      else if (seen !== undefined || unseen.get(name) === MISSED_LISTS_MAX) await handleLostServer(launch, name, seen);
     }
     if (![...machines.values()].some(({ state }) => state === 'pending')) return true;
-    await place.components.sleep(LOOK_MS, signal).catch((error: unknown) => {
+    await context.components.sleep(POLL_MS, signal).catch((error: unknown) => {
       if (!signal.aborted) throw error;
     });
   }
@@ -213,61 +222,68 @@ async function settle(launch: Launch): Promise<boolean> {
 }
 
 /** An attempt whose response was lost may have been executed after the lookup, creating a duplicate. */
-async function takeAwayDoubles({ place, machines }: Launch, servers: readonly ListedServer[]): Promise<void> {
-  const doubles = servers.filter(({ name, id, instance }) => isAlive(instance) && machines.has(name) && machines.get(name)?.id !== id);
-  await Promise.all(doubles.map(({ id, name }) => remove(place, id, name)));
+async function deleteDuplicates({ place: context, machines }: LaunchState, servers: readonly ListedServer[]): Promise<void> {
+  const duplicates = servers.filter(({ name, id, instance }) => isAlive(instance) && machines.has(name) && machines.get(name)?.id !== id);
+  await Promise.all(duplicates.map(({ id, name }) => deleteServer(context, id, name)));
 }
 
-async function lose(launch: Launch, name: string, seen: ListedServer | undefined): Promise<void> {
-  const { place, machines, asked } = launch;
+async function handleLostServer(launch: LaunchState, name: string, seen: ListedServer | undefined): Promise<void> {
+  const { place: context, machines, asked } = launch;
   const id = machines.get(name)?.id ?? '';
   machines.delete(name);
   const before = asked.get(name);
-  const said = seen?.status === 'ERROR' ? await faultOf(place, id, name) : '';
-  const cause = seen?.status === 'ERROR' ? causeOfFault(said) : 'vendor';
-  const told = `launch ${name}: ${said || `its status is ${seen?.status ?? 'gone'}`}`;
+  const failure = seen?.status === 'ERROR' ? await faultOf(context, id, name) : '';
+  const cause = seen?.status === 'ERROR' ? causeOfFault(failure) : 'vendor';
+  const message = `launch ${name}: ${failure || `its status is ${seen?.status ?? 'gone'}`}`;
   if (seen?.status === 'ERROR') {
-    const kept = await remove(place, id, name);
-    if (!kept.ok) launch.refusals.push(kept.refusal);
+    const kept = await deleteServer(context, id, name);
+    if (!kept.ok) launch.errors.push(kept.error);
   }
-  if (before === undefined) launch.refusals.push(refusal(place.vendor, cause, told));
-  else noteRefusal(launch, before, refusal(place.vendor, cause, told));
+  if (before === undefined) launch.errors.push(openStackError(context.provider, cause, message));
+  else recordError(launch, before, openStackError(context.provider, cause, message));
 }
 
 /**
  * Fetches the server itself, because lists omit the fault of a server that was never scheduled (Nova keeps those in a
  * separate database).
  */
-async function faultOf({ api }: Place, id: string, name: string): Promise<string> {
+async function faultOf({ api }: OpenStackContext, id: string, name: string): Promise<string> {
   const path = `/servers/${id}`;
-  const shown = await api.call<{ readonly server?: Server }>({ service: 'compute', path, doing: `get the fault of ${name}` });
-  return shown.ok ? (shown.value.server?.fault?.message ?? '') : shown.refusal.message;
+  const shown = await api.call<{ readonly server?: NovaServer }>({ service: 'compute', path, action: `get the fault of ${name}` });
+  return shown.ok ? (shown.value.server?.fault?.message ?? '') : shown.error.message;
 }
 
-export async function remove({ api }: Place, id: string, name: string): Promise<Answer<null>> {
-  const done = await api.call({ service: 'compute', method: 'DELETE', path: `/servers/${id}`, doing: `delete ${name}` });
-  return done.ok || done.refusal.cause === 'not-found' ? { ok: true, value: null } : done;
+export async function deleteServer({ api }: OpenStackContext, id: string, name: string): Promise<OpenStackResult<null>> {
+  const done = await api.call({ service: 'compute', method: 'DELETE', path: `/servers/${id}`, action: `delete ${name}` });
+  return done.ok || done.error.cause === 'not-found' ? { ok: true, value: null } : done;
 }
 
 /** An instance that gets no floating IP is useless for this request, and is deleted. */
-async function provideAddresses(launch: Launch, floatingNetwork: string): Promise<void> {
-  const { place, order, machines, signal, refusals } = launch;
-  const known = await floatingAddressesOf(place, order.runId);
+async function assignFloatingIps(launch: LaunchState, floatingNetwork: string): Promise<void> {
+  const { place: context, order: request, machines, signal, errors } = launch;
+  const known = await listFloatingIps(context, request.runId);
   if (!known.ok) {
-    refusals.push(known.refusal);
+    errors.push(known.error);
     return;
   }
   await Promise.all(
-    namesOf(order).map(async (name, index) => {
+    namesOf(request).map(async (name, index) => {
       const machine = machines.get(name);
       if (machine === undefined || signal.aborted) return;
-      const address = await provideAddress(place, { order, index, serverId: machine.id, floatingNetwork, known: known.value, signal });
+      const address = await assignFloatingIp(context, {
+        order: request,
+        index,
+        serverId: machine.id,
+        floatingNetwork,
+        known: known.value,
+        signal,
+      });
       if (address.ok) return void machines.set(name, { ...machine, publicAddress: address.value });
-      refusals.push(address.refusal);
+      errors.push(address.error);
       if (signal.aborted) return;
       machines.delete(name);
-      const kept = await remove(place, machine.id, name);
-      if (!kept.ok) refusals.push(kept.refusal);
+      const kept = await deleteServer(context, machine.id, name);
+      if (!kept.ok) errors.push(kept.error);
     }),
   );
 }

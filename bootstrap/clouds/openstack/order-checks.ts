@@ -2,69 +2,79 @@
 // and quotas, with read-only calls. Every flavor must exist, because an unknown fallback is probably a typo. Quotas are
 // checked for the first, preferred flavor.
 
-import type { LaunchOrder, Refusal } from '../../cloud.ts';
+import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
-import { type Flavor, findFacts, findFlavors, noType, type Place } from './place.ts';
-import { codeOf, refusal } from './refusals.ts';
+import { type Flavor, findFlavors, flavorNotFound, type OpenStackContext, resolveLaunchResources } from './place.ts';
+import { openStackError, openStackErrorCode } from './refusals.ts';
 import { userDataFor } from './self-end.ts';
 import { SENT_BYTES_MAX, USER_DATA_BYTES_MAX } from './server.ts';
 
 const INSTANCES_MAX = 1000;
 
-export function wrongForm(vendor: string, isClassic: boolean, order: LaunchOrder): readonly Refusal[] {
-  const { runId, orderId, machineTypes, zones, count, userData, meshPort, markets } = order;
-  const found: Refusal[] = [];
-  const wrong = (isWrong: boolean, message: string, hint: string): void => {
-    if (isWrong) found.push({ code: codeOf('invalid'), message: `${vendor}: ${message}`, hint, cause: 'invalid' });
+export function validateOpenStackRequestOffline(provider: string, isClassic: boolean, request: CloudLaunchRequest): readonly CloudError[] {
+  const { runId, orderId, machineTypes, zones, count, userData, meshPort, markets } = request;
+  const found: CloudError[] = [];
+  const rejectIf = (isInvalid: boolean, message: string, hint: string): void => {
+    if (isInvalid) found.push({ code: openStackErrorCode('invalid'), message: `${provider}: ${message}`, hint, cause: 'invalid' });
   };
-  wrong(!/^[a-z0-9]{1,40}$/.test(runId), `'${runId}' is not a valid run ID`, 'use at most 40 lowercase letters and digits');
-  wrong(!/^[a-z0-9-]{1,20}$/.test(orderId), `'${orderId}' is not a valid request ID`, 'use at most 20 lowercase letters, digits and -');
-  wrong(machineTypes.length === 0, 'no flavor was given', `for example ${vendor}:REGION:FLAVOR=5`);
-  wrong(!markets.includes('on-demand'), 'spot instances are not available', 'omit @spot');
-  wrong(isClassic && zones.length > 0, "Rackspace's classic cloud has no zones", 'specify only the region');
-  wrong(
+  rejectIf(!/^[a-z0-9]{1,40}$/.test(runId), `'${runId}' is not a valid run ID`, 'use at most 40 lowercase letters and digits');
+  rejectIf(!/^[a-z0-9-]{1,20}$/.test(orderId), `'${orderId}' is not a valid request ID`, 'use at most 20 lowercase letters, digits and -');
+  rejectIf(machineTypes.length === 0, 'no flavor was given', `for example ${provider}:REGION:FLAVOR=5`);
+  rejectIf(!markets.includes('on-demand'), 'spot instances are not available', 'omit @spot');
+  rejectIf(isClassic && zones.length > 0, "Rackspace's classic cloud has no zones", 'specify only the region');
+  rejectIf(
     !Number.isInteger(count) || count < 1 || count > INSTANCES_MAX,
     `cannot launch ${count} instances`,
     `use a count from 1 to ${INSTANCES_MAX} per request`,
   );
   const sizeBytes = Buffer.byteLength(userData);
-  wrong(
+  rejectIf(
     sizeBytes > USER_DATA_BYTES_MAX,
     `the user data is too large: ${sizeBytes} bytes`,
     `Nova allows ${USER_DATA_BYTES_MAX}: use fewer labels, seeds or bundle URLs`,
   );
-  wrong(!Number.isInteger(meshPort) || meshPort < 0 || meshPort > 65_535, `invalid mesh port ${meshPort}`, 'use 1 to 65535, or 0 for none');
+  rejectIf(
+    !Number.isInteger(meshPort) || meshPort < 0 || meshPort > 65_535,
+    `invalid mesh port ${meshPort}`,
+    'use 1 to 65535, or 0 for none',
+  );
   return found;
 }
 
-export async function wrongForVendor(place: Place, order: LaunchOrder, earlier: readonly LaunchOrder[]): Promise<readonly Refusal[]> {
+export async function validateOpenStackRequest(
+  context: OpenStackContext,
+  request: CloudLaunchRequest,
+  earlier: readonly CloudLaunchRequest[],
+): Promise<readonly CloudError[]> {
   const [flavors, facts, zones] = await Promise.all([
-    findFlavors(place, order.machineTypes),
-    findFacts(place, order),
-    wrongZones(place, order),
+    findFlavors(context, request.machineTypes),
+    resolveLaunchResources(context, request),
+    checkZones(context, request),
   ]);
-  if (!flavors.ok) return [flavors.refusal];
-  const missing = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [noType(place, type)] : []));
-  const first = flavors.value.get(order.machineTypes[0] ?? '') ?? null;
-  const quotas = first === null ? [] : await overQuota(place, [...earlier.filter(({ region }) => region === order.region), order]);
-  const sent = await userDataFor(place, order);
-  const tooLong = sent.ok && Buffer.byteLength(sent.value) > SENT_BYTES_MAX ? [longUserData(place, order)] : [];
-  const small = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [] : smallDisk(place, order, type, flavor)));
-  return [...missing, ...small, ...tooLong, ...(facts.ok || missing.length > 0 ? [] : [facts.refusal]), ...zones, ...quotas];
+  if (!flavors.ok) return [flavors.error];
+  const missing = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [flavorNotFound(context, type)] : []));
+  const first = flavors.value.get(request.machineTypes[0] ?? '') ?? null;
+  const quotas = first === null ? [] : await checkQuotas(context, [...earlier.filter(({ region }) => region === request.region), request]);
+  const sent = await userDataFor(context, request);
+  const tooLong = sent.ok && Buffer.byteLength(sent.value) > SENT_BYTES_MAX ? [longUserData(context, request)] : [];
+  const small = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [] : checkDiskSize(context, request, type, flavor)));
+  return [...missing, ...small, ...tooLong, ...(facts.ok || missing.length > 0 ? [] : [facts.error]), ...zones, ...quotas];
 }
 
 /** A flavor's disk has a fixed size. A flavor without one boots from a volume, which is created with the required size. */
-function smallDisk({ vendor }: Place, { dataGB }: LaunchOrder, type: string, { diskGb }: Flavor): Refusal[] {
+function checkDiskSize({ provider }: OpenStackContext, { dataGB }: CloudLaunchRequest, type: string, { diskGb }: Flavor): CloudError[] {
   const neededGB = bootDiskGB(dataGB, diskGb);
   if (diskGb === 0 || neededGB === diskGb) return [];
   const message = `the flavor ${type} has a disk of ${diskGb} GB, but this run needs ${neededGB} GB`;
-  return [refusal(vendor, 'invalid', message, 'choose a flavor with a larger disk or one that boots from a volume, or shorten the run')];
+  return [
+    openStackError(provider, 'invalid', message, 'choose a flavor with a larger disk or one that boots from a volume, or shorten the run'),
+  ];
 }
 
 /** Non-ASCII text grows by a third when it is encoded next to the self-deletion script. */
-const longUserData = ({ vendor }: Place, { userData }: LaunchOrder): Refusal =>
-  refusal(
-    vendor,
+const longUserData = ({ provider }: OpenStackContext, { userData }: CloudLaunchRequest): CloudError =>
+  openStackError(
+    provider,
     'invalid',
     `user data of ${Buffer.byteLength(userData)} bytes is too large after encoding`,
     'use fewer labels, seeds or bundle URLs, and only ASCII characters',
@@ -74,24 +84,24 @@ interface Zones {
   readonly availabilityZoneInfo?: ReadonlyArray<{ readonly zoneName?: string; readonly zoneState?: { readonly available?: boolean } }>;
 }
 
-async function wrongZones({ api, vendor, region }: Place, { zones }: LaunchOrder): Promise<readonly Refusal[]> {
+async function checkZones({ api, provider, region }: OpenStackContext, { zones }: CloudLaunchRequest): Promise<readonly CloudError[]> {
   if (zones.length === 0) return [];
-  const answer = await api.call<Zones>({ service: 'compute', path: '/os-availability-zone', doing: `list zones of ${region}` });
-  if (!answer.ok) return [answer.refusal];
-  const open = (answer.value.availabilityZoneInfo ?? [])
+  const result = await api.call<Zones>({ service: 'compute', path: '/os-availability-zone', action: `list zones of ${region}` });
+  if (!result.ok) return [result.error];
+  const open = (result.value.availabilityZoneInfo ?? [])
     .filter(({ zoneState }) => zoneState?.available === true)
     .map(({ zoneName = '' }) => zoneName);
-  const strange = zones.find((zone) => !open.includes(zone));
-  return strange === undefined
+  const unknownZone = zones.find((zone) => !open.includes(zone));
+  return unknownZone === undefined
     ? []
-    : [refusal(vendor, 'not-found', `${region} has no zone '${strange}'`, `its zones are ${open.join(', ')}`)];
+    : [openStackError(provider, 'not-found', `${region} has no zone '${unknownZone}'`, `its zones are ${open.join(', ')}`)];
 }
 
-export interface Limits {
+export interface NovaLimits {
   readonly limits?: { readonly absolute?: Readonly<Record<string, number>> };
 }
 
-export interface Quota {
+export interface OpenStackQuota {
   readonly what: string;
   readonly used: number;
   /** Negative means unlimited. */
@@ -104,23 +114,23 @@ export const QUOTA_KEYS = [
   ['MB of memory', 'totalRAMUsed', 'maxTotalRAMSize'],
 ] as const;
 
-export const quotasOf = ({ limits }: Limits): readonly Quota[] =>
+export const quotasOf = ({ limits }: NovaLimits): readonly OpenStackQuota[] =>
   QUOTA_KEYS.map(([what, used, limit]) => ({ what, used: limits?.absolute?.[used] ?? 0, limit: limits?.absolute?.[limit] ?? -1 }));
 
 /**
  * `requests` holds the launch's requests in this region, which share its quotas. An unknown flavor is reported when its
  * own request is validated.
  */
-async function overQuota(place: Place, orders: readonly LaunchOrder[]): Promise<readonly Refusal[]> {
-  const { api, vendor, region, settings } = place;
-  const answer = await api.call<Limits>({ service: 'compute', path: '/limits', doing: `get the quotas of ${region}` });
-  if (!answer.ok) return [answer.refusal];
-  const flavors = await findFlavors(place, [...new Set(orders.flatMap(({ machineTypes }) => machineTypes.slice(0, 1)))]);
-  if (!flavors.ok) return [flavors.refusal];
-  const total = (each: (flavor: Flavor | null | undefined, order: LaunchOrder) => number): number =>
-    orders.reduce((sum, order) => sum + order.count * each(flavors.value.get(order.machineTypes[0] ?? ''), order), 0);
+async function checkQuotas(context: OpenStackContext, requests: readonly CloudLaunchRequest[]): Promise<readonly CloudError[]> {
+  const { api, provider, region, settings } = context;
+  const result = await api.call<NovaLimits>({ service: 'compute', path: '/limits', action: `get the quotas of ${region}` });
+  if (!result.ok) return [result.error];
+  const flavors = await findFlavors(context, [...new Set(requests.flatMap(({ machineTypes }) => machineTypes.slice(0, 1)))]);
+  if (!flavors.ok) return [flavors.error];
+  const total = (each: (flavor: Flavor | null | undefined, request: CloudLaunchRequest) => number): number =>
+    requests.reduce((sum, request) => sum + request.count * each(flavors.value.get(request.machineTypes[0] ?? ''), request), 0);
   const needs = [total(() => 1), total((flavor) => flavor?.vcpus ?? 0), total((flavor) => flavor?.ramMb ?? 0)];
-  const quotas = quotasOf(answer.value).map((quota, index) => ({ ...quota, needed: needs[index] ?? 0 }));
+  const quotas = quotasOf(result.value).map((quota, index) => ({ ...quota, needed: needs[index] ?? 0 }));
   const reserved = total((_flavor, { address }) => Number(address === 'reserved'));
   if (reserved > 0 && !settings.isClassic) {
     const addresses = await addressQuota({ api });
@@ -130,7 +140,7 @@ async function overQuota(place: Place, orders: readonly LaunchOrder[]): Promise<
   return quotas
     .filter(({ used, limit, needed }) => limit >= 0 && used + needed > limit)
     .map(({ what, used, limit, needed }) =>
-      refusal(vendor, 'quota', `${needed} more ${what} are needed, but ${used} of ${limit} are in use in ${region}`, hint),
+      openStackError(provider, 'quota', `${needed} more ${what} are needed, but ${used} of ${limit} are in use in ${region}`, hint),
     );
 }
 
@@ -139,11 +149,11 @@ interface NetworkQuota {
 }
 
 /** Returns null if Neutron does not report the quota. A shortage then appears at allocation. */
-export async function addressQuota({ api }: Pick<Place, 'api'>): Promise<Quota | null> {
+export async function addressQuota({ api }: Pick<OpenStackContext, 'api'>): Promise<OpenStackQuota | null> {
   const session = await api.session();
   if (!session.ok) return null;
   const path = `/quotas/${session.value.projectId}/details.json`;
-  const answer = await api.call<NetworkQuota>({ service: 'network', path, doing: 'get the floating IP quota' });
-  const { limit = -1, used = 0 } = (answer.ok ? answer.value.quota?.floatingip : undefined) ?? {};
-  return answer.ok ? { what: 'floating IPs', used, limit } : null;
+  const result = await api.call<NetworkQuota>({ service: 'network', path, action: 'get the floating IP quota' });
+  const { limit = -1, used = 0 } = (result.ok ? result.value.quota?.floatingip : undefined) ?? {};
+  return result.ok ? { what: 'floating IPs', used, limit } : null;
 }

@@ -16,7 +16,7 @@ export interface AccessRule {
  * Returns the path as written in a rule. Services match the full path, and its prefix varies by provider (/v2.1,
  * /compute/v2.1, /v2.1/PROJECT), so `**` matches any prefix.
  */
-export const ruledPath = (path: string): string => `/**${path}`;
+export const accessRulePath = (path: string): string => `/**${path}`;
 
 export const accessRules: readonly AccessRule[] = [
   { service: 'compute', method: 'POST', path: '/servers', why: 'launches instances' },
@@ -44,7 +44,7 @@ export const accessRules: readonly AccessRule[] = [
 /** For `openstack application credential create --access-rules FILE`; the role is `member` of the project. */
 export const renderAccessRules = (): string =>
   JSON.stringify(
-    accessRules.map(({ service, method, path }) => ({ service, method, path: ruledPath(path) })),
+    accessRules.map(({ service, method, path }) => ({ service, method, path: accessRulePath(path) })),
     null,
     1,
   );

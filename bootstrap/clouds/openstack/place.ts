@@ -2,19 +2,19 @@
 // images, networks and the floating IP network. Names are not unique in OpenStack, so the newest matching image is
 // used, and the operator must choose among several networks. Servers without quilt-swarm's tags are ignored.
 
-import type { CloudComponents, Instance, LaunchOrder } from '../../cloud.ts';
-import { MARKS } from '../../cloud.ts';
-import type { Api } from './api.ts';
-import type { Answer } from './identity.ts';
-import type { Settings } from './profiles.ts';
-import { refusal } from './refusals.ts';
-import { instanceFrom, isDeleting, type LaunchFacts, type Server } from './server.ts';
+import type { CloudComponents, CloudLaunchRequest, Instance } from '../../cloud.ts';
+import { TAG_KEYS } from '../../cloud.ts';
+import type { OpenStackApi } from './api.ts';
+import type { OpenStackResult } from './identity.ts';
+import type { OpenStackSettings } from './profiles.ts';
+import { openStackError } from './refusals.ts';
+import { instanceFrom, isDeleting, type LaunchResources, type NovaServer } from './server.ts';
 
-export interface Place {
-  readonly api: Api;
-  readonly vendor: string;
+export interface OpenStackContext {
+  readonly api: OpenStackApi;
+  readonly provider: string;
   readonly region: string;
-  readonly settings: Settings;
+  readonly settings: OpenStackSettings;
   readonly components: CloudComponents;
 }
 
@@ -28,10 +28,13 @@ export interface ListedServer {
 }
 
 /** Also filters locally, because a Nova that does not support the metadata filter returns all servers. */
-export async function listServers({ api, region }: Place, runId: string | null): Promise<Answer<readonly ListedServer[]>> {
-  const query: Record<string, string> = runId === null ? {} : { metadata: JSON.stringify({ [MARKS.run]: runId }) };
-  const rows = await api.list<Server>(
-    { service: 'compute', path: '/servers/detail', query, doing: `list instances in ${region}` },
+export async function listServers(
+  { api, region }: OpenStackContext,
+  runId: string | null,
+): Promise<OpenStackResult<readonly ListedServer[]>> {
+  const query: Record<string, string> = runId === null ? {} : { metadata: JSON.stringify({ [TAG_KEYS.run]: runId }) };
+  const rows = await api.list<NovaServer>(
+    { service: 'compute', path: '/servers/detail', query, action: `list instances in ${region}` },
     'servers',
   );
   if (!rows.ok) return rows;
@@ -62,8 +65,11 @@ interface FlavorRow {
 }
 
 /** Looks up each flavor by ID or name. The value is null if it does not exist. */
-export async function findFlavors({ api, region }: Place, types: readonly string[]): Promise<Answer<ReadonlyMap<string, Flavor | null>>> {
-  const rows = await api.list<FlavorRow>({ service: 'compute', path: '/flavors/detail', doing: `list flavors in ${region}` }, 'flavors');
+export async function findFlavors(
+  { api, region }: OpenStackContext,
+  types: readonly string[],
+): Promise<OpenStackResult<ReadonlyMap<string, Flavor | null>>> {
+  const rows = await api.list<FlavorRow>({ service: 'compute', path: '/flavors/detail', action: `list flavors in ${region}` }, 'flavors');
   if (!rows.ok) return rows;
   const all = rows.value.map(({ id = '', name = '', vcpus = 0, ram = 0, disk = 0 }) => ({ id, name, vcpus, ramMb: ram, diskGb: disk }));
   return {
@@ -84,7 +90,7 @@ interface ImageRow {
   readonly created_at?: string;
 }
 
-export interface Image {
+export interface GlanceImage {
   readonly id: string;
   readonly name: string;
   readonly minDiskGb: number;
@@ -93,22 +99,25 @@ export interface Image {
 const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i;
 /** Name patterns of images with cloud-init, in order of preference. Image names vary by provider. */
 const DEFAULT_IMAGES = [/ubuntu.*24\.04/i, /debian.*\b1[2-9]\b/i, /ubuntu.*22\.04/i, /noble|bookworm|trixie/i];
-const WRONG_IMAGE = /arm64|aarch64|kubernetes|minimal|gpu|nvidia|windows/i;
+const UNSUITABLE_IMAGE = /arm64|aarch64|kubernetes|minimal|gpu|nvidia|windows/i;
 
-export async function findImage({ api, vendor, settings }: Place, ordered: string | null): Promise<Answer<Image>> {
-  const wanted = ordered ?? settings.image;
+export async function findImage(
+  { api, provider, settings }: OpenStackContext,
+  requested: string | null,
+): Promise<OpenStackResult<GlanceImage>> {
+  const wanted = requested ?? settings.image;
   const byName: Record<string, string> = wanted === null ? {} : { name: wanted };
   const query = { ...byName, status: 'active', sort: 'created_at:desc' };
   const isId = wanted !== null && UUID.test(wanted);
-  const doing = `find the image ${wanted ?? 'for Debian or Ubuntu'}`;
+  const action = `find the image ${wanted ?? 'for Debian or Ubuntu'}`;
   if (isId) {
-    const row = await api.call<ImageRow>({ service: 'image', path: `/images/${wanted}`, doing });
+    const row = await api.call<ImageRow>({ service: 'image', path: `/images/${wanted}`, action });
     return row.ok ? { ok: true, value: imageOf(row.value) } : row;
   }
-  const rows = await api.list<ImageRow>({ service: 'image', path: '/images', query, doing }, 'images');
+  const rows = await api.list<ImageRow>({ service: 'image', path: '/images', query, action }, 'images');
   if (!rows.ok) return rows;
   const newestFirst = [...rows.value].sort((one, other) => (other.created_at ?? '').localeCompare(one.created_at ?? ''));
-  const usable = newestFirst.filter(({ name = '' }) => wanted !== null || !WRONG_IMAGE.test(name));
+  const usable = newestFirst.filter(({ name = '' }) => wanted !== null || !UNSUITABLE_IMAGE.test(name));
   const found =
     wanted !== null
       ? usable[0]
@@ -118,8 +127,8 @@ export async function findImage({ api, vendor, settings }: Place, ordered: strin
   const message = wanted === null ? 'found no current Debian or Ubuntu image' : `no image '${wanted}'`;
   return {
     ok: false,
-    refusal: refusal(
-      vendor,
+    error: openStackError(
+      provider,
       'not-found',
       message,
       `specify an image with cloud-init in --image or QUILT_OS_IMAGE${some === '' ? '' : `; available: ${some}`}`,
@@ -128,29 +137,29 @@ export async function findImage({ api, vendor, settings }: Place, ordered: strin
 }
 
 /** Few images declare a minimum disk size, and a volume that is smaller than its image is rejected. */
-const imageOf = ({ id = '', name = '', min_disk = 0, virtual_size, size }: ImageRow): Image => ({
+const imageOf = ({ id = '', name = '', min_disk = 0, virtual_size, size }: ImageRow): GlanceImage => ({
   id,
   name,
   minDiskGb: Math.max(min_disk, Math.ceil(Math.max(virtual_size ?? 0, size ?? 0) / 2 ** 30)),
 });
 
-export async function findFacts(
-  place: Place,
-  order: LaunchOrder,
-): Promise<Answer<LaunchFacts & { readonly floatingNetwork: string | null }>> {
+export async function resolveLaunchResources(
+  context: OpenStackContext,
+  request: CloudLaunchRequest,
+): Promise<OpenStackResult<LaunchResources & { readonly floatingNetwork: string | null }>> {
   const [flavors, image, networks] = await Promise.all([
-    findFlavors(place, order.machineTypes),
-    findImage(place, order.image),
-    findNetworks(place),
+    findFlavors(context, request.machineTypes),
+    findImage(context, request.image),
+    findNetworks(context),
   ]);
   if (!flavors.ok) return flavors;
   if (!image.ok) return image;
   if (!networks.ok) return networks;
-  const missing = order.machineTypes.find((type) => (flavors.value.get(type) ?? null) === null);
-  if (missing !== undefined) return { ok: false, refusal: noType(place, missing) };
+  const missing = request.machineTypes.find((type) => (flavors.value.get(type) ?? null) === null);
+  if (missing !== undefined) return { ok: false, error: flavorNotFound(context, missing) };
   const found = new Map([...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [] : [[type, flavor] as const])));
-  const needsFloating = order.address === 'reserved' && !place.settings.isClassic;
-  const floating = needsFloating ? floatingNetworkOf(place, networks.value.all) : null;
+  const needsFloating = request.address === 'reserved' && !context.settings.isClassic;
+  const floating = needsFloating ? floatingNetworkOf(context, networks.value.all) : null;
   if (floating?.ok === false) return floating;
   return {
     ok: true,
@@ -158,9 +167,9 @@ export async function findFacts(
   };
 }
 
-export const noType = ({ vendor, region }: Place, type: string) =>
-  refusal(
-    vendor,
+export const flavorNotFound = ({ provider, region }: OpenStackContext, type: string) =>
+  openStackError(
+    provider,
     'not-found',
     `${region} has no flavor '${type}'`,
     'specify a flavor of this project by name or ID (openstack flavor list)',
@@ -183,18 +192,24 @@ interface Networks {
   readonly all: readonly Network[];
 }
 
-export async function findNetworks({ api, vendor, settings }: Place): Promise<Answer<Networks>> {
+export async function findNetworks({ api, provider, settings }: OpenStackContext): Promise<OpenStackResult<Networks>> {
   if (settings.isClassic) return { ok: true, value: { chosen: settings.networks ?? CLASSIC_NETWORKS, all: [] } };
-  const rows = await api.list<Network>({ service: 'network', path: '/networks', doing: 'list networks' }, 'networks');
+  const rows = await api.list<Network>({ service: 'network', path: '/networks', action: 'list networks' }, 'networks');
   if (!rows.ok) return rows;
   const session = await api.session();
   if (!session.ok) return session;
   const all = rows.value;
   if (settings.networks !== null) {
-    const found = settings.networks.map((word) => ({ word, network: all.find(({ id, name }) => id === word || name === word) }));
+    const found = settings.networks.map((nameOrId) => ({
+      word: nameOrId,
+      network: all.find(({ id, name }) => id === nameOrId || name === nameOrId),
+    }));
     const missing = found.find(({ network }) => network === undefined);
     if (missing === undefined) return { ok: true, value: { chosen: found.map(({ network }) => network?.id ?? ''), all } };
-    return { ok: false, refusal: refusal(vendor, 'not-found', `no network '${missing.word}'`, `QUILT_OS_NETWORK may be ${namesOf(all)}`) };
+    return {
+      ok: false,
+      error: openStackError(provider, 'not-found', `no network '${missing.word}'`, `QUILT_OS_NETWORK may be ${namesOf(all)}`),
+    };
   }
   const usable = all.filter(({ status, subnets = [] }) => status === 'ACTIVE' && subnets.length > 0);
   const inner = usable.filter((each) => each['router:external'] !== true);
@@ -206,8 +221,8 @@ export async function findNetworks({ api, vendor, settings }: Place): Promise<An
   const message = only === undefined ? 'the project has no network with a subnet' : `the project has several networks: ${namesOf(choices)}`;
   return {
     ok: false,
-    refusal: refusal(
-      vendor,
+    error: openStackError(
+      provider,
       'invalid',
       message,
       only === undefined ? 'create a network, a subnet and a router to the external network' : 'set QUILT_OS_NETWORK',
@@ -215,16 +230,16 @@ export async function findNetworks({ api, vendor, settings }: Place): Promise<An
   };
 }
 
-function floatingNetworkOf({ vendor, settings }: Place, all: readonly Network[]): Answer<string> {
+function floatingNetworkOf({ provider, settings }: OpenStackContext, all: readonly Network[]): OpenStackResult<string> {
   const outer = all.filter((each) => each['router:external'] === true);
-  const word = settings.floatingNetwork;
-  const choices = word === null ? outer : outer.filter(({ id, name }) => id === word || name === word);
+  const nameOrId = settings.floatingNetwork;
+  const choices = nameOrId === null ? outer : outer.filter(({ id, name }) => id === nameOrId || name === nameOrId);
   const [only, ...more] = choices;
   if (only?.id !== undefined && more.length === 0) return { ok: true, value: only.id };
   const message =
     choices.length === 0 ? 'found no external network for floating IPs' : `several networks offer floating IPs: ${namesOf(choices)}`;
   const hint = outer.length === 0 ? 'launch without --reserve-addresses' : `set QUILT_OS_FLOATING_NETWORK to one of ${namesOf(outer)}`;
-  return { ok: false, refusal: refusal(vendor, 'invalid', message, hint) };
+  return { ok: false, error: openStackError(provider, 'invalid', message, hint) };
 }
 
 const namesOf = (networks: readonly Network[]): string =>

@@ -8,12 +8,12 @@
 
 import { fail, ok, type Problem, type Result } from '../../../node/base/errors.ts';
 import type { CloudComponents } from '../../cloud.ts';
-import { trustAuthority } from './authority.ts';
+import { trustCaCertificate } from './authority.ts';
 import { withNamedCloud } from './clouds-yaml.ts';
-import type { Login } from './identity.ts';
+import type { KeystoneLogin } from './identity.ts';
 
-export interface Settings {
-  readonly login: Login;
+export interface OpenStackSettings {
+  readonly login: KeystoneLogin;
   /** Endpoint interface in the catalog: 'public' or 'internal'. */
   readonly interface: string;
   /**
@@ -26,10 +26,10 @@ export interface Settings {
   readonly floatingNetwork: string | null;
   readonly image: string | null;
   /** Additional CA certificates for instances, or empty. */
-  readonly authority: string;
+  readonly caCertificates: string;
 }
 
-export type SettingsOf = (region: string) => Result<Settings>;
+export type SettingsForRegion = (region: string) => Result<OpenStackSettings>;
 
 type Environment = CloudComponents['environment'];
 
@@ -41,12 +41,12 @@ export const CLASSIC_REGIONS: readonly string[] = ['ORD', 'DFW', 'IAD', 'LON', '
 const isUrl = (text: string): boolean => /^https?:$/.test(URL.parse(text)?.protocol ?? '');
 const v3Url = (url: string): string => `${url.replace(/\/+$/, '').replace(/\/v3$/, '')}/v3`;
 
-function placeSettings(environment: Environment): Pick<Settings, 'interface' | 'networks' | 'floatingNetwork' | 'image'> {
+function resourceSettings(environment: Environment): Pick<OpenStackSettings, 'interface' | 'networks' | 'floatingNetwork' | 'image'> {
   // python-openstackclient accepts both variables, and values with or without the URL suffix.
-  const face = (environment('OS_INTERFACE') ?? environment('OS_ENDPOINT_TYPE') ?? 'public').replace(/URL$/, '');
+  const endpointInterface = (environment('OS_INTERFACE') ?? environment('OS_ENDPOINT_TYPE') ?? 'public').replace(/URL$/, '');
   const networks = environment('QUILT_OS_NETWORK');
   return {
-    interface: face,
+    interface: endpointInterface,
     networks: networks === undefined ? null : networks.split(',').map((name) => name.trim()),
     floatingNetwork: environment('QUILT_OS_FLOATING_NETWORK') ?? null,
     image: environment('QUILT_OS_IMAGE') ?? null,
@@ -59,14 +59,14 @@ const PASSWORD_HINT =
   'set OS_CLOUD to a name in clouds.yaml; or set OS_AUTH_URL, OS_USERNAME, OS_PASSWORD, OS_PROJECT_NAME, OS_USER_DOMAIN_NAME and OS_PROJECT_DOMAIN_NAME (the openrc file of the provider sets them), or OS_APPLICATION_CREDENTIAL_ID and _SECRET';
 
 /** Prefers the domain ID, then the name, then Keystone's default domain. */
-const domainOf = (environment: Environment, whose: 'USER' | 'PROJECT') => {
-  const id = environment(`OS_${whose}_DOMAIN_ID`);
-  const name = environment(`OS_${whose}_DOMAIN_NAME`);
+const domainOf = (environment: Environment, owner: 'USER' | 'PROJECT') => {
+  const id = environment(`OS_${owner}_DOMAIN_ID`);
+  const name = environment(`OS_${owner}_DOMAIN_NAME`);
   return id !== undefined ? { id } : name !== undefined ? { name } : { id: environment('OS_DEFAULT_DOMAIN') ?? 'default' };
 };
 
 /** The settings are the same in all regions. Fails with QUILT_OS_CREDENTIALS. */
-export function openstackSettings(given: Environment): Result<SettingsOf> {
+export function openstackSettings(given: Environment): Result<SettingsForRegion> {
   const named = withNamedCloud(given);
   if (!named.ok) return named;
   const environment = named.value;
@@ -76,11 +76,11 @@ export function openstackSettings(given: Environment): Result<SettingsOf> {
   if (/\/v2\.0\/?$/.test(url)) return fail(credentials(`OS_AUTH_URL points to identity v2.0: '${url}'`, "use the provider's v3 URL"));
   const body = bodyFor(environment);
   if (!body.ok) return body;
-  const trusted = trustAuthority(environment);
+  const trusted = trustCaCertificate(environment);
   if (!trusted.ok) return trusted;
   const { isDelegate, ...auth } = body.value;
-  const login: Login = { form: 'v3', url: v3Url(url), body: { auth }, canDelegate: !isDelegate };
-  return ok(() => ok({ login, isClassic: false, authority: trusted.value, ...placeSettings(environment) }));
+  const login: KeystoneLogin = { form: 'v3', url: v3Url(url), body: { auth }, canDelegate: !isDelegate };
+  return ok(() => ok({ login, isClassic: false, caCertificates: trusted.value, ...resourceSettings(environment) }));
 }
 
 interface Auth {
@@ -116,7 +116,7 @@ function bodyFor(environment: Environment): Result<Auth> {
 const passwordOf = (user: unknown) => ({ methods: ['password'], password: { user } });
 
 /** The settings depend on the region, because the two clouds differ. Fails with QUILT_OS_CREDENTIALS. */
-export function rackspaceSettings(environment: Environment): Result<SettingsOf> {
+export function rackspaceSettings(environment: Environment): Result<SettingsForRegion> {
   const name = environment('RACKSPACE_USERNAME');
   const apiKey = environment('RACKSPACE_API_KEY');
   if (name === undefined || apiKey === undefined)
@@ -128,11 +128,11 @@ export function rackspaceSettings(environment: Environment): Result<SettingsOf> 
     );
   const classicUrl = (environment('RACKSPACE_IDENTITY_URL') ?? CLASSIC_URL).replace(/\/+$/, '');
   const body = { auth: { 'RAX-KSKEY:apiKeyCredentials': { username: name, apiKey } } };
-  const classic: Settings = {
+  const classic: OpenStackSettings = {
     login: { form: 'rackspace-v2', url: classicUrl, body, canDelegate: false },
     isClassic: true,
-    authority: '',
-    ...placeSettings(environment),
+    caCertificates: '',
+    ...resourceSettings(environment),
   };
   return ok((region) => {
     if (CLASSIC_REGIONS.includes(region.toUpperCase())) return ok(classic);
@@ -154,8 +154,8 @@ export function rackspaceSettings(environment: Environment): Result<SettingsOf> 
     return ok({
       login: { form: 'v3', url, body: { auth }, canDelegate: true },
       isClassic: false,
-      authority: '',
-      ...placeSettings(environment),
+      caCertificates: '',
+      ...resourceSettings(environment),
     });
   });
 }

@@ -6,26 +6,26 @@
 // ERROR with a `fault`. Nova distinguishes quota from permission errors only in the message text, so that is matched.
 
 import { parseRetryAfterMs } from '../../../node/base/retry.ts';
-import type { Refusal, RefusalCause } from '../../cloud.ts';
+import type { CloudError, CloudErrorCause } from '../../cloud.ts';
 
-export interface VendorError {
+export interface OpenStackApiError {
   /** HTTP status, or null if there was no response. */
   readonly status: number | null;
   /** The top-level key or `type` of the error body, or empty. */
-  readonly word: string;
+  readonly reason: string;
   readonly message: string;
   /** From Retry-After or Nova's `retryAfter`, or null. */
   readonly retryAfterMs: number | null;
 }
 
 const NEUTRON_CAPACITY = /^(IpAddressGenerationFailure|ExternalIpAddressExhausted|NoMoreIps|NoNetworkAvailable)$/i;
-const NO_ROOM =
+const NO_CAPACITY =
   /no valid host|exceeded maximum number of retries|no (more|fixed|free) ip|ip address(es)? (is |are )?(not )?available|insufficient (compute )?resources/i;
 
-export function causeOf({ status, word, message, retryAfterMs }: VendorError): RefusalCause {
+export function openStackErrorCause({ status, reason, message, retryAfterMs }: OpenStackApiError): CloudErrorCause {
   if (status === null) return 'unreachable';
-  if (word === 'OverQuota') return 'quota';
-  if (NEUTRON_CAPACITY.test(word)) return 'capacity';
+  if (reason === 'OverQuota') return 'quota';
+  if (NEUTRON_CAPACITY.test(reason)) return 'capacity';
   if (status === 401) return 'credentials';
   if (status === 403) return /quota/i.test(message) ? 'quota' : 'permission';
   if (status === 404) return 'not-found';
@@ -37,12 +37,12 @@ export function causeOf({ status, word, message, retryAfterMs }: VendorError): R
 }
 
 /** Classifies the fault of a server in status ERROR. */
-export const causeOfFault = (message: string): RefusalCause => {
-  if (NO_ROOM.test(message)) return 'capacity';
+export const causeOfFault = (message: string): CloudErrorCause => {
+  if (NO_CAPACITY.test(message)) return 'capacity';
   return /quota|maximum number of ports/i.test(message) ? 'quota' : 'vendor';
 };
 
-const HINTS: Readonly<Record<RefusalCause, string>> = {
+const HINTS: Readonly<Record<CloudErrorCause, string>> = {
   capacity: 'list more zones or flavors in --on, or try again later',
   quota: 'request a higher quota from the provider, or launch fewer instances; quilt-swarm doctor --cloud shows the quotas',
   throttled: 'wait a minute and launch again',
@@ -55,25 +55,25 @@ const HINTS: Readonly<Record<RefusalCause, string>> = {
   vendor: "check the provider's status page, and try again",
 };
 
-export const codeOf = (cause: RefusalCause): `QUILT_${string}` => `QUILT_OS_${cause.toUpperCase().replace('-', '_')}`;
+export const openStackErrorCode = (cause: CloudErrorCause): `QUILT_${string}` => `QUILT_OS_${cause.toUpperCase().replace('-', '_')}`;
 
-const OWN_AUTHORITY_HINT = 'set OS_CACERT, or cacert in clouds.yaml, to the file of the CA that signed the certificate';
+const PRIVATE_CA_HINT = 'set OS_CACERT, or cacert in clouds.yaml, to the file of the CA that signed the certificate';
 
 /** `action` describes the failed call to the operator. */
-export function refusalOf(vendor: string, doing: string, error: VendorError): Refusal {
-  const cause = causeOf(error);
-  const hint = cause === 'unreachable' && /certificate/i.test(error.message) ? OWN_AUTHORITY_HINT : HINTS[cause];
-  return { code: codeOf(cause), message: `${vendor}: ${doing}: ${error.message.slice(0, 500)}`, hint, cause };
+export function toOpenStackError(provider: string, action: string, error: OpenStackApiError): CloudError {
+  const cause = openStackErrorCause(error);
+  const hint = cause === 'unreachable' && /certificate/i.test(error.message) ? PRIVATE_CA_HINT : HINTS[cause];
+  return { code: openStackErrorCode(cause), message: `${provider}: ${action}: ${error.message.slice(0, 500)}`, hint, cause };
 }
 
-export function refusal(vendor: string, cause: RefusalCause, message: string, hint: string = HINTS[cause]): Refusal {
-  return { code: codeOf(cause), message: `${vendor}: ${message.slice(0, 500)}`, hint, cause };
+export function openStackError(provider: string, cause: CloudErrorCause, message: string, hint: string = HINTS[cause]): CloudError {
+  return { code: openStackErrorCode(cause), message: `${provider}: ${message.slice(0, 500)}`, hint, cause };
 }
 
 /** Whether the call may have been executed despite the error. A retry may succeed. */
-export const isUnclear = ({ status }: VendorError): boolean => status === null || status >= 500;
+export const isAmbiguousOpenStackError = ({ status }: OpenStackApiError): boolean => status === null || status >= 500;
 
-export function errorIn(status: number, text: string, retryAfter: string | null): VendorError {
+export function parseOpenStackError(status: number, text: string, retryAfter: string | null): OpenStackApiError {
   const given = { status, retryAfterMs: parseRetryAfterMs(retryAfter) };
   try {
     const [[key, value] = ['', null]] = Object.entries(JSON.parse(text) as Readonly<Record<string, unknown>>);
@@ -82,10 +82,10 @@ export function errorIn(status: number, text: string, retryAfter: string | null)
     return {
       ...given,
       retryAfterMs: given.retryAfterMs ?? (waitsS > 0 ? waitsS * 1000 : null),
-      word: typeof type === 'string' ? type : key,
+      reason: typeof type === 'string' ? type : key,
       message: typeof message === 'string' ? message : `status ${status}`,
     };
   } catch {
-    return { ...given, word: '', message: `status ${status}` };
+    return { ...given, reason: '', message: `status ${status}` };
   }
 }

@@ -7,19 +7,19 @@
 // "Application Credentials" at docs.openstack.org/keystone.
 
 import { createHash } from 'node:crypto';
-import { type Instance, type LaunchOrder, MARKS, type Refusal } from '../../cloud.ts';
-import { BOOT_FOLDER, END_PROGRAM } from '../../kill-timer.ts';
-import type { Answer } from './identity.ts';
-import { ruledPath } from './permissions.ts';
-import type { Place } from './place.ts';
+import { type CloudError, type CloudLaunchRequest, type Instance, TAG_KEYS } from '../../cloud.ts';
+import { BOOT_FOLDER, SELF_DELETE_FILE } from '../../kill-timer.ts';
+import type { OpenStackResult } from './identity.ts';
+import { accessRulePath } from './permissions.ts';
+import type { OpenStackContext } from './place.ts';
 
 /** Metadata key that holds the ID and secret of the instance's credential. */
-const END_KEY = 'quilt-end';
+const CREDENTIAL_METADATA_KEY = 'quilt-end';
 /**
  * Extra validity of the credential. An instance counts its lifetime from boot, boots are slow and clocks differ, and
  * Keystone rejects expired credentials. The credential only permits one deletion, so the margin is harmless.
  */
-const OUTLIVES_MS = 3_600_000;
+const EXPIRY_MARGIN_MS = 3_600_000;
 
 interface Credential {
   readonly id?: string;
@@ -28,13 +28,13 @@ interface Credential {
   readonly access_rules?: ReadonlyArray<{ readonly id?: string }>;
 }
 
-const textOf = (runId: string, region: string): string => `${MARKS.run}=${runId} region=${region}`;
+const descriptionOf = (runId: string, region: string): string => `${TAG_KEYS.run}=${runId} region=${region}`;
 
 /**
  * Returns the deletion script, in Python because cloud-init guarantees it. Its optional argument overrides the metadata
  * service URL, for tests.
  */
-export const endProgram = (authUrl: string, computeUrl: string, authority = ''): string => `#!/usr/bin/python3
+export const selfDeleteScript = (authUrl: string, computeUrl: string, authority = ''): string => `#!/usr/bin/python3
 import json, ssl, sys, time, urllib.request
 trust = ssl.create_default_context()
 ${authority === '' ? '' : `trust.load_verify_locations(cadata=${JSON.stringify(authority)})\n`}def ask(url, method="GET", body=None, headers={}):
@@ -42,7 +42,7 @@ ${authority === '' ? '' : `trust.load_verify_locations(cadata=${JSON.stringify(a
     return urllib.request.urlopen(urllib.request.Request(url, data, {"content-type": "application/json", **headers}, method=method), timeout=20, context=trust)
 def end(base):
     me = json.load(ask(base + "/openstack/latest/meta_data.json"))
-    id, secret = me["meta"][${JSON.stringify(END_KEY)}].split(" ")
+    id, secret = me["meta"][${JSON.stringify(CREDENTIAL_METADATA_KEY)}].split(" ")
     identity = {"methods": ["application_credential"], "application_credential": {"id": id, "secret": secret}}
     token = ask(${JSON.stringify(authUrl)} + "/auth/tokens", "POST", {"auth": {"identity": identity}}).headers["x-subject-token"]
     ask(${JSON.stringify(computeUrl)} + "/servers/" + me["uuid"], "DELETE", None, {"x-auth-token": token})
@@ -55,7 +55,7 @@ for pause in 2, 4, 8, 0:
         time.sleep(pause)
 `;
 
-const PROGRAM_PATH = `${BOOT_FOLDER}/${END_PROGRAM}`;
+const PROGRAM_PATH = `${BOOT_FOLDER}/${SELF_DELETE_FILE}`;
 
 const setUp = (program: string): string => `#!/bin/sh
 umask 077
@@ -83,7 +83,7 @@ systemctl start --no-block quilt-end.service
  * Prepends the script to the user data as a cloud-init multipart message. Shell parts run in name order, before runcmd.
  * Other user data formats are returned unchanged.
  */
-export function withSelfEnd(userData: string, program: string): string {
+export function withSelfDelete(userData: string, program: string): string {
   const type = userData.startsWith('#cloud-config') ? 'text/cloud-config' : userData.startsWith('#!') ? 'text/x-shellscript' : null;
   if (type === null) return userData;
   const boundary = `quilt-${createHash('sha256').update(userData).digest('hex').slice(0, 16)}`;
@@ -101,40 +101,40 @@ export function withSelfEnd(userData: string, program: string): string {
  * Returns the user data unchanged where no credential can be created: in Rackspace's classic cloud, or when logged in
  * with an application credential.
  */
-export async function userDataFor(place: Place, { userData }: LaunchOrder): Promise<Answer<string>> {
-  const { login, authority } = place.settings;
+export async function userDataFor(context: OpenStackContext, { userData }: CloudLaunchRequest): Promise<OpenStackResult<string>> {
+  const { login, caCertificates } = context.settings;
   if (!login.canDelegate) return { ok: true, value: userData };
-  const compute = await place.api.endpoint('compute');
-  return compute.ok ? { ok: true, value: withSelfEnd(userData, endProgram(login.url, compute.value, authority)) } : compute;
+  const compute = await context.api.endpoint('compute');
+  return compute.ok ? { ok: true, value: withSelfDelete(userData, selfDeleteScript(login.url, compute.value, caCertificates)) } : compute;
 }
 
 /**
  * Gives each instance a self-deletion credential unless it has one. Returns the first error; an instance without a
  * credential can only be deleted externally.
  */
-export async function letEndThemselves(
-  place: Place,
-  order: LaunchOrder,
+export async function enableSelfDelete(
+  context: OpenStackContext,
+  request: CloudLaunchRequest,
   machines: readonly Instance[],
   signal: AbortSignal,
-): Promise<readonly Refusal[]> {
-  if (!place.settings.login.canDelegate || machines.length === 0) return [];
-  const known = await credentialsOf(place);
-  if (!known.ok) return [withHint(known.refusal)];
-  const answers = await Promise.all(
+): Promise<readonly CloudError[]> {
+  if (!context.settings.login.canDelegate || machines.length === 0) return [];
+  const known = await credentialsOf(context);
+  if (!known.ok) return [withHint(known.error)];
+  const results = await Promise.all(
     machines.map(async ({ id }) => {
-      const answer = await letEnd(place, order, id, known.value, signal);
-      if (answer.ok || answer.isUnclear !== true) return answer;
+      const result = await grantSelfDelete(context, request, id, known.value, signal);
+      if (result.ok || result.isAmbiguous !== true) return result;
       // A credential may have been created whose secret was lost with the response, so replace it.
-      const now = await credentialsOf(place);
-      return now.ok ? letEnd(place, order, id, now.value, signal) : now;
+      const now = await credentialsOf(context);
+      return now.ok ? grantSelfDelete(context, request, id, now.value, signal) : now;
     }),
   );
-  const first = answers.find((answer) => !answer.ok);
-  return signal.aborted || first === undefined || first.ok ? [] : [withHint(first.refusal)];
+  const first = results.find((result) => !result.ok);
+  return signal.aborted || first === undefined || first.ok ? [] : [withHint(first.error)];
 }
 
-const withHint = (refusal: Refusal): Refusal => ({
+const withHint = (refusal: CloudError): CloudError => ({
   ...refusal,
   hint: 'the instances are running but cannot delete themselves: a powered-off instance is billed until the launch ends or quilt-swarm reap deletes it',
 });
@@ -143,92 +143,92 @@ interface Row extends Credential {
   readonly name?: string;
 }
 
-async function usersPath({ api }: Place): Promise<Answer<string>> {
+async function usersPath({ api }: OpenStackContext): Promise<OpenStackResult<string>> {
   const session = await api.session();
   return session.ok ? { ok: true, value: `/users/${session.value.userId}` } : session;
 }
 
-async function credentialsOf(place: Place): Promise<Answer<readonly Row[]>> {
-  const user = await usersPath(place);
+async function credentialsOf(context: OpenStackContext): Promise<OpenStackResult<readonly Row[]>> {
+  const user = await usersPath(context);
   if (!user.ok) return user;
   const path = `${user.value}/application_credentials`;
-  const rows = await place.api.call<{ readonly application_credentials?: readonly Row[] }>({
+  const rows = await context.api.call<{ readonly application_credentials?: readonly Row[] }>({
     service: 'identity',
     path,
-    doing: 'list application credentials',
+    action: 'list application credentials',
   });
   return rows.ok ? { ok: true, value: rows.value.application_credentials ?? [] } : rows;
 }
 
-async function letEnd(
-  place: Place,
-  order: LaunchOrder,
+async function grantSelfDelete(
+  context: OpenStackContext,
+  request: CloudLaunchRequest,
   serverId: string,
   known: readonly Row[],
   signal: AbortSignal,
-): Promise<Answer<unknown>> {
-  const { api, region, components } = place;
-  const user = await usersPath(place);
+): Promise<OpenStackResult<unknown>> {
+  const { api, region, components } = context;
+  const user = await usersPath(context);
   if (!user.ok) return user;
   const name = `quilt-${serverId}`;
-  const doing = `allow instance ${serverId} to delete itself`;
+  const action = `allow instance ${serverId} to delete itself`;
   const isWanted = (): boolean => !signal.aborted;
   const path = `/servers/${serverId}/metadata`;
-  const there = known.find((row) => row.name === name);
-  if (there !== undefined) {
+  const existing = known.find((row) => row.name === name);
+  if (existing !== undefined) {
     // Keystone returns a secret only once. Keep the credential if the instance has it; otherwise the secret was lost,
     // so replace it.
-    const metadata = await api.call<{ readonly metadata?: Readonly<Record<string, string>> }>({ service: 'compute', path, doing });
-    if (!metadata.ok || metadata.value.metadata?.[END_KEY]?.startsWith(`${there.id} `) === true) return metadata;
-    const removed = await removeCredential(place, there);
-    if (removed !== null) return { ok: false, refusal: removed };
+    const metadata = await api.call<{ readonly metadata?: Readonly<Record<string, string>> }>({ service: 'compute', path, action });
+    if (!metadata.ok || metadata.value.metadata?.[CREDENTIAL_METADATA_KEY]?.startsWith(`${existing.id} `) === true) return metadata;
+    const removed = await removeCredential(context, existing);
+    if (removed !== null) return { ok: false, error: removed };
   }
-  const rule = { service: 'compute', method: 'DELETE', path: ruledPath(`/servers/${serverId}`) };
+  const rule = { service: 'compute', method: 'DELETE', path: accessRulePath(`/servers/${serverId}`) };
   const application_credential = {
     name,
-    description: textOf(order.runId, region),
+    description: descriptionOf(request.runId, region),
     unrestricted: false,
     access_rules: [rule],
-    expires_at: new Date(components.wallNowMs() + order.wallMsMax + OUTLIVES_MS).toISOString(),
+    expires_at: new Date(components.wallNowMs() + request.wallMsMax + EXPIRY_MARGIN_MS).toISOString(),
   };
   const made = await api.call<{ readonly application_credential?: Credential }>({
     service: 'identity',
     method: 'POST',
     path: `${user.value}/application_credentials`,
     body: { application_credential },
-    doing,
+    action,
     isWanted,
   });
   if (!made.ok) return made;
   const { id, secret } = made.value.application_credential ?? {};
-  const body = { metadata: { [END_KEY]: `${id} ${secret}` } };
-  return api.call({ service: 'compute', method: 'POST', path, body, doing, isRepeatable: true });
+  const body = { metadata: { [CREDENTIAL_METADATA_KEY]: `${id} ${secret}` } };
+  return api.call({ service: 'compute', method: 'POST', path, body, action, isIdempotent: true });
 }
 
 /** Deletes the run's application credentials for this region. */
-export async function removeCredentials(place: Place, runId: string): Promise<readonly Refusal[]> {
-  if (!place.settings.login.canDelegate) return [];
-  const rows = await credentialsOf(place);
-  if (!rows.ok) return [rows.refusal];
-  const mine = rows.value.filter(({ description }) => description === textOf(runId, place.region));
-  return (await Promise.all(mine.map((row) => removeCredential(place, row)))).filter((refusal) => refusal !== null);
+export async function removeCredentials(context: OpenStackContext, runId: string): Promise<readonly CloudError[]> {
+  if (!context.settings.login.canDelegate) return [];
+  const rows = await credentialsOf(context);
+  if (!rows.ok) return [rows.error];
+  const mine = rows.value.filter(({ description }) => description === descriptionOf(runId, context.region));
+  return (await Promise.all(mine.map((row) => removeCredential(context, row)))).filter((refusal) => refusal !== null);
 }
 
 /**
  * Deletes the credential and then its access rules, which Keystone keeps per user and which cannot be deleted while in
  * use. A rule that a crash leaves behind is harmless.
  */
-async function removeCredential(place: Place, { id, access_rules = [] }: Row): Promise<Refusal | null> {
-  const user = await usersPath(place);
-  if (!user.ok) return user.refusal;
-  const remove = async (path: string): Promise<Refusal | null> => {
-    const done = await place.api.call({
+async function removeCredential(context: OpenStackContext, { id, access_rules = [] }: Row): Promise<CloudError | null> {
+  const user = await usersPath(context);
+  if (!user.ok) return user.error;
+  const remove = async (path: string): Promise<CloudError | null> => {
+    const done = await context.api.call({
       service: 'identity',
       method: 'DELETE',
       path: `${user.value}${path}`,
-      doing: `delete ${path.slice(1)}`,
+      action: `delete ${path.slice(1)}`,
     });
-    return done.ok || done.refusal.cause === 'not-found' ? null : done.refusal;
+    return done.ok || done.error.cause === 'not-found' ? null : done.error;
   };
   const refused = await remove(`/application_credentials/${id}`);
   if (refused !== null) return refused;

@@ -5,7 +5,7 @@
 // A powered-off server (SHUTOFF) is still billed, and it and a failed one (ERROR) hold quota. Both count as 'stopping'
 // until they are deleted.
 
-import { type Instance, type InstanceState, type LaunchOrder, MARKS } from '../../cloud.ts';
+import { type CloudLaunchRequest, type Instance, type InstanceState, TAG_KEYS } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
 
 interface Address {
@@ -15,7 +15,7 @@ interface Address {
 }
 
 /** The fields that are read from a Nova server. Any of them may be missing. */
-export interface Server {
+export interface NovaServer {
   readonly id?: string;
   readonly name?: string;
   readonly status?: string;
@@ -31,62 +31,68 @@ export interface Server {
 /** Nova's limit applies to the Base64-encoded text. */
 const USER_DATA_CHARS_MAX = 65_535;
 /** Maximum size that self-delete.ts adds. */
-export const SELF_END_BYTES_MAX = 3_000;
+export const SELF_DELETE_BYTES_MAX = 3_000;
 export const SENT_BYTES_MAX = Math.floor(USER_DATA_CHARS_MAX / 4) * 3;
-export const USER_DATA_BYTES_MAX = SENT_BYTES_MAX - SELF_END_BYTES_MAX;
+export const USER_DATA_BYTES_MAX = SENT_BYTES_MAX - SELF_DELETE_BYTES_MAX;
 
 /** Extra tags, because Nova shows a flavor only by its ID, and an instance cannot look up its region. */
-export const TYPE_MARK = 'quilt-type';
-const REGION_MARK = 'quilt-region';
+export const TYPE_TAG = 'quilt-type';
+const REGION_TAG = 'quilt-region';
 
 /** Minimum boot volume for flavors without a root disk. */
 const VOLUME_GB_MIN = 20;
 
-export interface Candidate {
+export interface NovaPlacement {
   /** Null lets the scheduler choose. */
   readonly zone: string | null;
   readonly machineType: string;
 }
 
 /** The IDs that the names in a launch request resolve to. */
-export interface LaunchFacts {
+export interface LaunchResources {
   readonly flavors: ReadonlyMap<string, { readonly id: string; readonly diskGb: number }>;
   readonly image: { readonly id: string; readonly minDiskGb: number };
   /** Null lets Nova choose. */
   readonly networks: readonly string[] | null;
 }
 
-export const serverName = ({ runId, orderId }: Pick<LaunchOrder, 'runId' | 'orderId'>, index: number): string =>
+export const serverName = ({ runId, orderId }: Pick<CloudLaunchRequest, 'runId' | 'orderId'>, index: number): string =>
   `quilt-${runId}-${orderId}-${index}`;
 
-export function serverBody(order: LaunchOrder, index: number, { zone, machineType }: Candidate, facts: LaunchFacts, group: string | null) {
-  const flavor = facts.flavors.get(machineType);
+export function serverBody(
+  request: CloudLaunchRequest,
+  index: number,
+  { zone, machineType }: NovaPlacement,
+  resources: LaunchResources,
+  group: string | null,
+) {
+  const flavor = resources.flavors.get(machineType);
   if (flavor === undefined) throw new Error(`the flavor ${machineType} was not resolved`);
   const volume = {
-    uuid: facts.image.id,
+    uuid: resources.image.id,
     source_type: 'image',
     destination_type: 'volume',
     boot_index: 0,
     delete_on_termination: true,
-    volume_size: bootDiskGB(order.dataGB, Math.max(VOLUME_GB_MIN, facts.image.minDiskGb)),
+    volume_size: bootDiskGB(request.dataGB, Math.max(VOLUME_GB_MIN, resources.image.minDiskGb)),
   };
   return {
     server: {
-      name: serverName(order, index),
+      name: serverName(request, index),
       flavorRef: flavor.id,
-      ...(flavor.diskGb > 0 ? { imageRef: facts.image.id } : { block_device_mapping_v2: [volume] }),
+      ...(flavor.diskGb > 0 ? { imageRef: resources.image.id } : { block_device_mapping_v2: [volume] }),
       metadata: {
-        [MARKS.run]: order.runId,
-        [MARKS.order]: order.orderId,
-        [MARKS.expires]: String(order.expiresWallMs),
-        [TYPE_MARK]: machineType,
-        [REGION_MARK]: order.region,
+        [TAG_KEYS.run]: request.runId,
+        [TAG_KEYS.order]: request.orderId,
+        [TAG_KEYS.expires]: String(request.expiresWallMs),
+        [TYPE_TAG]: machineType,
+        [REGION_TAG]: request.region,
       },
-      user_data: Buffer.from(order.userData).toString('base64'),
+      user_data: Buffer.from(request.userData).toString('base64'),
       // The metadata service may be missing or slow, whereas the config drive is available at boot.
       config_drive: true,
       ...(zone === null ? {} : { availability_zone: zone }),
-      ...(facts.networks === null ? {} : { networks: facts.networks.map((uuid) => ({ uuid })) }),
+      ...(resources.networks === null ? {} : { networks: resources.networks.map((uuid) => ({ uuid })) }),
       ...(group === null ? {} : { security_groups: [{ name: group }] }),
     },
   };
@@ -109,15 +115,20 @@ const STATES: Readonly<Record<string, InstanceState>> = {
   SOFT_DELETED: 'gone',
 };
 
-export const isDeleting = (server: Server): boolean => (server['OS-EXT-STS:task_state'] ?? '').endsWith('deleting');
+export const isDeleting = (server: NovaServer): boolean => (server['OS-EXT-STS:task_state'] ?? '').endsWith('deleting');
 
 export const isAlive = ({ state }: Pick<Instance, 'state'>): boolean => state === 'pending' || state === 'running';
 
 const PRIVATE = /^(10\.|127\.|169\.254\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.)/;
 
 /** Returns null if the server lacks quilt-swarm's tags. */
-export function instanceFrom(server: Server, region: string): Instance | null {
-  const { [MARKS.run]: runId, [MARKS.order]: orderId, [MARKS.expires]: expires, [TYPE_MARK]: machineType = '' } = server.metadata ?? {};
+export function instanceFrom(server: NovaServer, region: string): Instance | null {
+  const {
+    [TAG_KEYS.run]: runId,
+    [TAG_KEYS.order]: orderId,
+    [TAG_KEYS.expires]: expires,
+    [TYPE_TAG]: machineType = '',
+  } = server.metadata ?? {};
   if (runId === undefined || orderId === undefined || server.id === undefined) return null;
   const expiresWallMs = Number(expires);
   const known = STATES[server.status ?? ''] ?? 'running';
@@ -137,7 +148,7 @@ export function instanceFrom(server: Server, region: string): Instance | null {
   };
 }
 
-function addressesOf({ addresses, accessIPv4 }: Server): Pick<Instance, 'publicAddress' | 'privateAddress'> {
+function addressesOf({ addresses, accessIPv4 }: NovaServer): Pick<Instance, 'publicAddress' | 'privateAddress'> {
   const all = Object.values(addresses ?? {})
     .flat()
     .filter(({ version }) => version === 4);

@@ -4,17 +4,17 @@
 // which are always in English.
 
 import { spawn } from 'node:child_process';
-import type { Refusal } from '../../cloud.ts';
+import type { CloudError } from '../../cloud.ts';
 import type { Host } from './inventory.ts';
 
-export interface HostAnswer {
+export interface HostResult {
   /** The script's output lines, without their prefix. */
   readonly lines: readonly string[];
-  readonly refusal: Refusal | null;
+  readonly error: CloudError | null;
 }
 
 /** Prefix of the script's output lines, which separates them from the output of login scripts. */
-export const ANSWER_MARK = 'quilt: ';
+export const OUTPUT_PREFIX = 'quilt: ';
 
 /** The longest script, graceful termination, takes 20 s, and a slow host needs as long again to log in. */
 const CALL_MS_MAX = 60_000;
@@ -32,15 +32,15 @@ const OPTIONS = {
   ClearAllForwardings: 'yes',
 };
 
-function sshWords({ host, user, port }: Host, configPath: string | undefined): string[] {
+function sshArguments({ host, user, port }: Host, configPath: string | undefined): string[] {
   const options = Object.entries(OPTIONS).flatMap(([name, value]) => ['-o', `${name}=${value}`]);
   const config = configPath === undefined ? [] : ['-F', configPath];
   return ['-T', ...config, ...options, '-p', String(port), ...(user === null ? [] : ['-l', user]), '--', host, 'sh -s'];
 }
 
-export function callHost(host: Host, program: string, configPath: string | undefined): Promise<HostAnswer> {
+export function callHost(host: Host, script: string, configPath: string | undefined): Promise<HostResult> {
   return new Promise((resolve) => {
-    const child = spawn('ssh', sshWords(host, configPath), { timeout: CALL_MS_MAX, killSignal: 'SIGKILL' });
+    const child = spawn('ssh', sshArguments(host, configPath), { timeout: CALL_MS_MAX, killSignal: 'SIGKILL' });
     const text = { out: '', err: '' };
     const keep = (name: 'out' | 'err') => (chunk: string) => {
       text[name] = (text[name] + chunk).slice(0, OUTPUT_BYTES_MAX);
@@ -49,16 +49,19 @@ export function callHost(host: Host, program: string, configPath: string | undef
     child.stderr.setEncoding('utf8').on('data', keep('err'));
     // The host closed the connection before reading everything. The exit code gives the reason.
     child.stdin.on('error', () => {});
-    child.stdin.end(program);
-    child.on('error', (error) => resolve({ lines: [], refusal: noSsh(error) }));
+    child.stdin.end(script);
+    child.on('error', (error) => resolve({ lines: [], error: noSsh(error) }));
     child.on('close', (code) => {
-      const lines = text.out.split('\n').filter((line) => line.startsWith(ANSWER_MARK));
-      resolve({ lines: lines.map((line) => line.slice(ANSWER_MARK.length)), refusal: code === 0 ? null : refusalOf(host, code, text.err) });
+      const lines = text.out.split('\n').filter((line) => line.startsWith(OUTPUT_PREFIX));
+      resolve({
+        lines: lines.map((line) => line.slice(OUTPUT_PREFIX.length)),
+        error: code === 0 ? null : toSshError(host, code, text.err),
+      });
     });
   });
 }
 
-const noSsh = (error: Error): Refusal => ({
+const noSsh = (error: Error): CloudError => ({
   code: 'QUILT_SSH_MISSING',
   message: `cannot start ssh: ${error.message}`,
   cause: 'invalid',
@@ -66,36 +69,42 @@ const noSsh = (error: Error): Refusal => ({
 });
 
 /** ssh exits with 255 for all its own failures. Any other code comes from the script. */
-function refusalOf(host: Host, code: number | null, text: string): Refusal {
+function toSshError(host: Host, code: number | null, text: string): CloudError {
   const { name } = host;
-  const byHand = `ssh -p ${host.port} ${host.user === null ? '' : `${host.user}@`}${host.host}`;
-  const said = text.trim().split('\n').slice(-3).join(' ').slice(0, 500);
-  const refusal = (kind: `QUILT_SSH_${string}`, cause: Refusal['cause'], message: string, hint: string): Refusal => ({
+  const sshCommand = `ssh -p ${host.port} ${host.user === null ? '' : `${host.user}@`}${host.host}`;
+  const detail = text.trim().split('\n').slice(-3).join(' ').slice(0, 500);
+  const sshError = (kind: `QUILT_SSH_${string}`, cause: CloudError['cause'], message: string, hint: string): CloudError => ({
     code: kind,
     message: `${name}: ${message}`,
     hint,
     cause,
   });
-  if (code === null) return refusal('QUILT_SSH_UNREACHABLE', 'unreachable', `no response within ${CALL_MS_MAX / 1000} s`, `try ${byHand}`);
+  if (code === null)
+    return sshError('QUILT_SSH_UNREACHABLE', 'unreachable', `no response within ${CALL_MS_MAX / 1000} s`, `try ${sshCommand}`);
   if (code !== 255)
-    return refusal('QUILT_SSH_PROGRAM', 'vendor', `the script exited with code ${code}: ${said}`, 'run quilt-swarm doctor --cloud ssh');
+    return sshError('QUILT_SSH_PROGRAM', 'vendor', `the script exited with code ${code}: ${detail}`, 'run quilt-swarm doctor --cloud ssh');
   if (/IDENTIFICATION HAS CHANGED/.test(text))
-    return refusal(
+    return sshError(
       'QUILT_SSH_HOST_KEY',
       'credentials',
       'the host key has changed',
-      `if the change is expected, run ssh-keygen -R, then ${byHand}`,
+      `if the change is expected, run ssh-keygen -R, then ${sshCommand}`,
     );
   if (/Host key verification failed/.test(text))
-    return refusal('QUILT_SSH_HOST_KEY', 'credentials', 'the host key is unknown', `connect once to verify it: ${byHand}`);
+    return sshError('QUILT_SSH_HOST_KEY', 'credentials', 'the host key is unknown', `connect once to verify it: ${sshCommand}`);
   if (/Permission denied/.test(text))
-    return refusal(
+    return sshError(
       'QUILT_SSH_AUTH',
       'credentials',
       'the host accepted none of the keys',
-      `load the key with ssh-add so that this works without a prompt: ${byHand}`,
+      `load the key with ssh-add so that this works without a prompt: ${sshCommand}`,
     );
   if (/Bad (configuration|owner)|terminating, \d+ bad|Can't open user config/.test(text))
-    return refusal('QUILT_SSH_CONFIG', 'invalid', said, 'fix the ssh configuration file (QUILT_SSH_CONFIG, or ~/.ssh/config)');
-  return refusal('QUILT_SSH_UNREACHABLE', 'unreachable', said || 'no connection', `try ${byHand}, or remove the host from QUILT_SSH_HOSTS`);
+    return sshError('QUILT_SSH_CONFIG', 'invalid', detail, 'fix the ssh configuration file (QUILT_SSH_CONFIG, or ~/.ssh/config)');
+  return sshError(
+    'QUILT_SSH_UNREACHABLE',
+    'unreachable',
+    detail || 'no connection',
+    `try ${sshCommand}, or remove the host from QUILT_SSH_HOSTS`,
+  );
 }

@@ -1,18 +1,18 @@
 // Checks that an ssh host has enough free disk space for the data of a run.
 
-import type { LaunchOrder, Refusal } from '../../cloud.ts';
-import type { HostAnswer } from './host-call.ts';
-import { freeSpaceProgram } from './host-programs.ts';
+import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
+import type { HostResult } from './host-call.ts';
+import { freeSpaceScript } from './host-programs.ts';
 import type { Host } from './inventory.ts';
 
 /** Resolves to null if the space suffices. An unreachable host also gives null, because the next call to it reports that failure. */
 export async function checkDisk(
   host: Host,
-  { dataGB }: LaunchOrder,
-  call: (host: Host, program: string) => Promise<HostAnswer>,
-): Promise<Refusal | null> {
+  { dataGB }: CloudLaunchRequest,
+  call: (host: Host, program: string) => Promise<HostResult>,
+): Promise<CloudError | null> {
   if (dataGB === undefined) return null;
-  const [freeKiB = ''] = (await call(host, freeSpaceProgram(host.folder))).lines;
+  const [freeKiB = ''] = (await call(host, freeSpaceScript(host.folder))).lines;
   const freeGB = Math.floor((Number(freeKiB) * 1024) / 1e9);
   if (!/^\d+$/.test(freeKiB) || freeGB >= dataGB) return null;
   return {

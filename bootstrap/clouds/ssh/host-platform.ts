@@ -2,20 +2,20 @@
 // architecture.
 
 import { machine } from 'node:os';
-import type { Refusal } from '../../cloud.ts';
-import type { HostAnswer } from './host-call.ts';
-import { PLATFORM_PROGRAM } from './host-programs.ts';
+import type { CloudError } from '../../cloud.ts';
+import type { HostResult } from './host-call.ts';
+import { PLATFORM_SCRIPT } from './host-programs.ts';
 import type { Host } from './inventory.ts';
 
 /** Resolves to null if the host matches. An unreachable host also gives null: the next call to it reports that failure. */
-export type PlatformCheck = (host: Host) => Promise<Refusal | null>;
+export type PlatformCheck = (host: Host) => Promise<CloudError | null>;
 
 /** Queries each host only once, because a launch validates its request twice before it starts anything. */
-export function createPlatformCheck(call: (host: Host, program: string) => Promise<HostAnswer>): PlatformCheck {
+export function createPlatformCheck(call: (host: Host, program: string) => Promise<HostResult>): PlatformCheck {
   const expected = `Linux ${machine()}`;
-  const responses = new Map<Host, Promise<HostAnswer>>();
+  const responses = new Map<Host, Promise<HostResult>>();
   return async (host) => {
-    const response = responses.get(host) ?? call(host, PLATFORM_PROGRAM);
+    const response = responses.get(host) ?? call(host, PLATFORM_SCRIPT);
     responses.set(host, response);
     const [platform = expected] = (await response).lines;
     if (platform === expected) return null;

@@ -6,10 +6,10 @@
 // commands are shadowed in the PATH by mocks that only kill the group. The kill timer runs outside that group. An
 // instance is identified by its leader's PID, start time and boot ID, so an unrelated process is never signaled.
 
-import { shellWord } from '../../cloud-init.ts';
-import { ANSWER_MARK } from './host-call.ts';
+import { shellQuote } from '../../cloud-init.ts';
+import { OUTPUT_PREFIX } from './host-call.ts';
 
-export interface MachineMarks {
+export interface SshInstanceTags {
   readonly runId: string;
   readonly orderId: string;
   readonly expiresWallMs: number;
@@ -17,13 +17,13 @@ export interface MachineMarks {
 }
 
 /** Returns the name of the instance's folder. */
-export const markOf = ({ runId, orderId }: Pick<MachineMarks, 'runId' | 'orderId'>): string => `${runId}.${orderId}`;
+export const instanceFolderName = ({ runId, orderId }: Pick<SshInstanceTags, 'runId' | 'orderId'>): string => `${runId}.${orderId}`;
 
 /**
  * Shared shell functions. They read fields 3, 5 and 22 of stat (proc(5)), counted after the parenthesized name, which
  * may contain any character. A zombie counts as dead.
  */
-const KNOW = `answer() { echo "${ANSWER_MARK}$*"; }
+const SHELL_PRELUDE = `answer() { echo "${OUTPUT_PREFIX}$*"; }
 read -r boot </proc/sys/kernel/random/boot_id
 ticks() { line=; { read -r line <"/proc/$1/stat"; } 2>/dev/null; set -- \${line##*) }; [ "\${1:-Z}" = Z ] || echo "\${20}"; }
 inGroup() {
@@ -44,7 +44,7 @@ isAlive() {
 `;
 
 /** `flock` has a timeout in case another script hangs while holding the lock. The lock is released when the script exits. */
-const openFolder = (folder: string): string => `base=${shellWord(folder)}
+const openFolder = (folder: string): string => `base=${shellQuote(folder)}
   case $base in /*) ;; *) base=$HOME/$base ;; esac
   umask 077
   mkdir -p "$base" && cd "$base" || exit 71
@@ -54,10 +54,10 @@ const openFolder = (folder: string): string => `base=${shellWord(folder)}
  * Script of the group leader. It first records its identity and starts the kill timer, and finally kills whatever the
  * boot script left running.
  */
-const power = (mark: string, killAfterS: number): string => `${KNOW}
+const supervisorScript = (folderName: string, killAfterS: number): string => `${SHELL_PRELUDE}
 echo "$$ $(ticks $$) $boot" >process.part && mv process.part process || exit 1
 QUILT_MACHINE=$$; export QUILT_MACHINE
-[ "$(id -u)" = 0 ] && /usr/bin/systemd-run --quiet --collect --unit=${shellWord(`quilt-kill-${mark}`)} /bin/sh "$PWD/timer.sh" "$PWD" ${killAfterS} 2>/dev/null ||
+[ "$(id -u)" = 0 ] && /usr/bin/systemd-run --quiet --collect --unit=${shellQuote(`quilt-kill-${folderName}`)} /bin/sh "$PWD/timer.sh" "$PWD" ${killAfterS} 2>/dev/null ||
 setsid /bin/sh ./timer.sh "$PWD" ${killAfterS} </dev/null >/dev/null 2>&1 &
 /bin/sh ./boot.sh & script=$!
 trap 'kill -TERM "$script"' TERM
@@ -67,7 +67,7 @@ kill -9 "-$$"
 `;
 
 /** The kill timer. It uses the host's uptime, which cannot be changed, and exits when the instance is gone. */
-const TIMER = `${KNOW}
+const TIMER = `${SHELL_PRELUDE}
 uptime() { read -r up rest </proc/uptime; echo "\${up%.*}"; }
 until=$(($(uptime) + $2))
 while isAlive "$1"; do
@@ -78,7 +78,7 @@ while isAlive "$1"; do
 done
 `;
 
-const STAND_INS = {
+const MOCK_COMMANDS = {
   poweroff: 'kill -9 "-$QUILT_MACHINE"',
   systemctl: 'kill -9 "-$QUILT_MACHINE"',
   reboot: 'exit 1',
@@ -88,26 +88,26 @@ const STAND_INS = {
   sync: 'exit 0',
 };
 
-const writeFile = (path: string, text: string): string => `printf %s ${shellWord(text)} >${path}`;
+const writeFile = (path: string, text: string): string => `printf %s ${shellQuote(text)} >${path}`;
 
 /**
  * The script prints `started`, `running` (already started), `gone` (already exited), `busy NAME` (another instance
  * occupies the host) or `failed REASON`.
  */
-export function startProgram(folder: string, marks: MachineMarks, userData: string, killAfterS: number): string {
-  const mark = markOf(marks);
-  const bins = Object.entries(STAND_INS).map(([name, body]) => `${writeFile(`bin/${name}`, `#!/bin/sh\n${body}\n`)} || exit 73`);
-  return `${KNOW}main() {
+export function startInstanceScript(folder: string, marks: SshInstanceTags, userData: string, killAfterS: number): string {
+  const folderName = instanceFolderName(marks);
+  const bins = Object.entries(MOCK_COMMANDS).map(([name, body]) => `${writeFile(`bin/${name}`, `#!/bin/sh\n${body}\n`)} || exit 73`);
+  return `${SHELL_PRELUDE}main() {
   ${openFolder(folder)}
-  if [ -d ${mark} ]; then if isAlive ${mark}; then answer running; else answer gone; fi; return 0; fi
+  if [ -d ${folderName} ]; then if isAlive ${folderName}; then answer running; else answer gone; fi; return 0; fi
   for other in */; do if [ -d "$other" ] && isAlive "$other"; then answer busy "\${other%/}"; return 0; fi; done
-  mkdir ${mark} ${mark}/bin && cd ${mark} || exit 73
+  mkdir ${folderName} ${folderName}/bin && cd ${folderName} || exit 73
   ${bins.join('\n  ')}
   chmod 700 bin/*
   ${writeFile('timer.sh', TIMER)} || exit 73
-  ${writeFile('power.sh', power(mark, killAfterS))} || exit 73
+  ${writeFile('power.sh', supervisorScript(folderName, killAfterS))} || exit 73
   ${writeFile('boot.sh', userData)} || exit 73
-  echo ${marks.expiresWallMs} ${shellWord(marks.machineType)} >marks || exit 73
+  echo ${marks.expiresWallMs} ${shellQuote(marks.machineType)} >marks || exit 73
   env -i PATH="$PWD/bin:/usr/local/bin:/usr/bin:/bin" HOME="$PWD" LANG=C.UTF-8 setsid /bin/sh ./power.sh </dev/null >>output.log 2>&1 9>&- &
   tries=0
   while [ ! -f process ] && [ "$tries" -lt 50 ]; do sleep 0.1; tries=$((tries + 1)); done
@@ -118,7 +118,7 @@ main
 }
 
 /** The script prints `RUN REQUEST EXPIRES TYPE running|gone` for each instance. */
-export const listProgram = (folder: string): string => `${KNOW}main() {
+export const listInstancesScript = (folder: string): string => `${SHELL_PRELUDE}main() {
   ${openFolder(folder)}
   for each in */; do
     each=\${each%/}
@@ -134,7 +134,7 @@ main
  * The script terminates these instances and deletes the folders of the run's dead instances, which contain the ticket.
  * It prints `left NAME` for each instance that survives.
  */
-export const endProgram = (folder: string, runId: string, marks: readonly string[]): string => `${KNOW}main() {
+export const terminateInstancesScript = (folder: string, runId: string, marks: readonly string[]): string => `${SHELL_PRELUDE}main() {
   ${openFolder(folder)}
   for each in ${marks.join(' ')}; do
     isAlive "$each" || continue
@@ -153,22 +153,22 @@ main 2>/dev/null
 `;
 
 /** The script prints `missing NAME` for each prerequisite that the host lacks. */
-export const lookProgram = (folder: string): string => `main() {
-  for name in flock setsid sha256sum tar env id; do command -v "$name" >/dev/null || echo "${ANSWER_MARK}missing $name"; done
-  command -v curl >/dev/null || command -v wget >/dev/null || echo "${ANSWER_MARK}missing curl"
-  [ -r /proc/sys/kernel/random/boot_id ] || echo "${ANSWER_MARK}missing /proc"
+export const prerequisitesScript = (folder: string): string => `main() {
+  for name in flock setsid sha256sum tar env id; do command -v "$name" >/dev/null || echo "${OUTPUT_PREFIX}missing $name"; done
+  command -v curl >/dev/null || command -v wget >/dev/null || echo "${OUTPUT_PREFIX}missing curl"
+  [ -r /proc/sys/kernel/random/boot_id ] || echo "${OUTPUT_PREFIX}missing /proc"
   ${openFolder(folder)}
 }
 main
 `;
 
 /** The script prints the free space, in KiB, of the file system that holds the instances' folder. */
-export const freeSpaceProgram = (folder: string): string => `main() {
+export const freeSpaceScript = (folder: string): string => `main() {
   ${openFolder(folder)}
-  df -Pk . | { read -r header; read -r name size used free rest; echo "${ANSWER_MARK}$free"; }
+  df -Pk . | { read -r header; read -r name size used free rest; echo "${OUTPUT_PREFIX}$free"; }
 }
 main
 `;
 
 /** Prints the host's operating system and architecture, such as `Linux x86_64`. */
-export const PLATFORM_PROGRAM = `echo "${ANSWER_MARK}$(uname -s) $(uname -m)"\n`;
+export const PLATFORM_SCRIPT = `echo "${OUTPUT_PREFIX}$(uname -s) $(uname -m)"\n`;

@@ -7,68 +7,74 @@
 
 import { ok } from '../../../node/base/errors.ts';
 import { suggestion } from '../../../node/base/suggest.ts';
-import type { Cloud, CloudFinding, CloudType, Instance, LaunchOrder, LaunchOutcome, Refusal } from '../../cloud.ts';
-import { callHost, type HostAnswer } from './host-call.ts';
+import type { Cloud, CloudError, CloudFinding, CloudLaunchRequest, CloudType, Instance, LaunchOutcome } from '../../cloud.ts';
+import { callHost, type HostResult } from './host-call.ts';
 import { checkDisk } from './host-disk.ts';
 import { createPlatformCheck, type PlatformCheck } from './host-platform.ts';
-import { endProgram, listProgram, lookProgram, markOf, startProgram } from './host-programs.ts';
+import {
+  instanceFolderName,
+  listInstancesScript,
+  prerequisitesScript,
+  startInstanceScript,
+  terminateInstancesScript,
+} from './host-programs.ts';
 import { type Host, type Inventory, readInventory } from './inventory.ts';
 
 /** A login takes half a second. More concurrent calls would load this computer, which also runs the seed. */
-const CALLS_MAX = 16;
+const CONCURRENT_CALLS_MAX = 16;
 const USER_DATA_BYTES_MAX = 512 * 1024;
 const CORES_TYPE = /^c([1-9]\d{0,2})$/;
 const WORD = /^[A-Za-z0-9-]{1,40}$/;
 
-type Call = (host: Host, program: string) => Promise<HostAnswer>;
+type Call = (host: Host, program: string) => Promise<HostResult>;
 
 export function createSshCloud(inventory: Inventory, call: Call): Cloud {
   const hostsOf = (region: string): readonly Host[] => inventory.get(region) ?? [];
   const checkPlatform = createPlatformCheck(call);
   /** Returns the matching hosts that can run the program and store its data, and an error for each matching host that cannot. */
-  const usableFor = async (order: LaunchOrder): Promise<{ candidates: Map<Host, string>; mismatches: Refusal[] }> => {
-    const candidates = candidatesFor(order, hostsOf(order.region));
-    const checked = await pooled([...candidates.keys()], async (host) => ({
+  const usableFor = async (request: CloudLaunchRequest): Promise<{ candidates: Map<Host, string>; mismatches: CloudError[] }> => {
+    const candidates = candidatesFor(request, hostsOf(request.region));
+    const checked = await mapConcurrently([...candidates.keys()], async (host) => ({
       host,
-      mismatch: (await checkPlatform(host)) ?? (await checkDisk(host, order, call)),
+      mismatch: (await checkPlatform(host)) ?? (await checkDisk(host, request, call)),
     }));
     for (const { host, mismatch } of checked) if (mismatch !== null) candidates.delete(host);
     return { candidates, mismatches: checked.flatMap(({ mismatch }) => mismatch ?? []) };
   };
   return {
-    async validate(order, earlier = []) {
-      const refusals = wrongIn(order, inventory);
-      if (refusals.length > 0) return refusals;
-      const { candidates, mismatches } = await usableFor(order);
-      if (candidates.size < order.count) return mismatches;
-      const sharing = earlier.filter((other) => other.region === order.region && wrongIn(other, inventory).length === 0);
+    async validate(request, earlier = []) {
+      const errors = validateRequest(request, inventory);
+      if (errors.length > 0) return errors;
+      const { candidates, mismatches } = await usableFor(request);
+      if (candidates.size < request.count) return mismatches;
+      const sharing = earlier.filter((other) => other.region === request.region && validateRequest(other, inventory).length === 0);
       const others = await Promise.all(sharing.map(async (other) => ({ count: other.count, ...(await usableFor(other)) })));
-      return tooFewTogether(order.region, [...others, { count: order.count, candidates }]);
+      return checkCombinedCapacity(request.region, [...others, { count: request.count, candidates }]);
     },
     plan: ({ count, region }) => ({
       batches: Array.from({ length: count }, () => 1),
       notes: [
-        `one instance on each of ${count} of the ${hostsOf(region).length} hosts of ${region}, with up to ${CALLS_MAX} concurrent ssh calls`,
+        `one instance on each of ${count} of the ${hostsOf(region).length} hosts of ${region}, with up to ${CONCURRENT_CALLS_MAX} concurrent ssh calls`,
       ],
     }),
-    launch: async (order, signal) => launch(order, (await usableFor(order)).candidates, call, signal),
+    launch: async (request, signal) => launch(request, (await usableFor(request)).candidates, call, signal),
     list: (filter) => list(hostsOf(filter.region), call, filter),
     async terminate({ region, runId }, ids) {
-      if (!WORD.test(runId)) return { ended: [], refusals: [wrong(`'${runId}' is not a valid run ID`, 'use only letters, digits and -')] };
+      if (!WORD.test(runId))
+        return { terminated: [], errors: [invalid(`'${runId}' is not a valid run ID`, 'use only letters, digits and -')] };
       const mine = ids.filter((id) => id.slice(id.indexOf('/') + 1).startsWith(`${runId}.`));
-      const answers = await pooled(hostsOf(region), async (host) => {
+      const results = await mapConcurrently(hostsOf(region), async (host) => {
         const marks = mine.filter((id) => id.startsWith(`${host.name}/`)).map((id) => id.slice(host.name.length + 1));
-        return { host, marks, answer: await call(host, endProgram(host.folder, runId, marks.filter(isMark))) };
+        return { host, marks, answer: await call(host, terminateInstancesScript(host.folder, runId, marks.filter(isFolderName))) };
       });
-      const left = (name: string, { lines, refusal }: HostAnswer, mark: string): boolean =>
-        refusal !== null || lines.includes(`left ${mark}`);
+      const left = (name: string, { lines, error }: HostResult, mark: string): boolean => error !== null || lines.includes(`left ${mark}`);
       return {
-        ended: answers.flatMap(({ host, marks, answer }) =>
+        terminated: results.flatMap(({ host, marks, answer }) =>
           marks.filter((mark) => !left(host.name, answer, mark)).map((mark) => `${host.name}/${mark}`),
         ),
-        refusals: answers.flatMap(({ host, answer }) => [
-          ...(answer.refusal === null ? [] : [answer.refusal]),
-          ...answer.lines.map((line) => notEnded(host, line)),
+        errors: results.flatMap(({ host, answer }) => [
+          ...(answer.error === null ? [] : [answer.error]),
+          ...answer.lines.map((line) => notTerminated(host, line)),
         ]),
       };
     },
@@ -77,32 +83,35 @@ export function createSshCloud(inventory: Inventory, call: Call): Cloud {
 }
 
 /** A host runs one instance, so the requests of a launch need distinct hosts. This is a bipartite matching by augmenting paths. */
-function tooFewTogether(region: string, orders: readonly { count: number; candidates: ReadonlyMap<Host, string> }[]): Refusal[] {
-  type Order = (typeof orders)[number];
-  const owners = new Map<Host, Order>();
-  const place = (order: Order, tried: Set<Order>): boolean => {
-    if (tried.has(order)) return false;
-    tried.add(order);
-    const hosts = [...order.candidates.keys()];
-    const host = hosts.find((each) => !owners.has(each)) ?? hosts.find((each) => place(owners.get(each) as Order, tried));
-    if (host !== undefined) owners.set(host, order);
+function checkCombinedCapacity(
+  region: string,
+  requests: readonly { count: number; candidates: ReadonlyMap<Host, string> }[],
+): CloudError[] {
+  type Request = (typeof requests)[number];
+  const owners = new Map<Host, Request>();
+  const place = (request: Request, tried: Set<Request>): boolean => {
+    if (tried.has(request)) return false;
+    tried.add(request);
+    const hosts = [...request.candidates.keys()];
+    const host = hosts.find((each) => !owners.has(each)) ?? hosts.find((each) => place(owners.get(each) as Request, tried));
+    if (host !== undefined) owners.set(host, request);
     return host !== undefined;
   };
-  const machines = orders.flatMap((order) => Array<Order>(order.count).fill(order));
-  const placed = machines.filter((order) => place(order, new Set())).length;
+  const machines = requests.flatMap((request) => Array<Request>(request.count).fill(request));
+  const placed = machines.filter((request) => place(request, new Set())).length;
   if (placed === machines.length) return [];
   return [
-    wrong(
+    invalid(
       `this launch needs ${machines.length} hosts of ${region} in total, but only ${placed} match`,
       'launch fewer instances, or add hosts',
     ),
   ];
 }
 
-const isMark = (mark: string): boolean => /^[A-Za-z0-9-]+\.[a-z0-9-]+$/.test(mark);
+const isFolderName = (mark: string): boolean => /^[A-Za-z0-9-]+\.[a-z0-9-]+$/.test(mark);
 
 /** Returns each matching host with its instance type, ordered by type and then by position in the file. */
-function candidatesFor({ machineTypes, zones }: LaunchOrder, hosts: readonly Host[]): Map<Host, string> {
+function candidatesFor({ machineTypes, zones }: CloudLaunchRequest, hosts: readonly Host[]): Map<Host, string> {
   const found = new Map<Host, string>();
   for (const type of machineTypes) {
     for (const host of hosts) {
@@ -118,40 +127,43 @@ function fits({ cores }: Host, type: string): boolean {
   return wanted === undefined ? type === 'host' : cores !== null && cores >= Number(wanted);
 }
 
-async function launch(order: LaunchOrder, candidates: Map<Host, string>, call: Call, signal: AbortSignal): Promise<LaunchOutcome> {
-  if (signal.aborted) return { instances: [], refusals: [] };
-  const listed = await pooled([...candidates.keys()], async (host) => ({ host, found: await list([host], call, order) }));
+async function launch(request: CloudLaunchRequest, candidates: Map<Host, string>, call: Call, signal: AbortSignal): Promise<LaunchOutcome> {
+  if (signal.aborted) return { instances: [], errors: [] };
+  const listed = await mapConcurrently([...candidates.keys()], async (host) => ({ host, found: await list([host], call, request) }));
   const instances = listed.flatMap(({ found }) =>
-    found.ok ? found.value.filter(({ orderId, state }) => orderId === order.orderId && state === 'running') : [],
+    found.ok ? found.value.filter(({ orderId, state }) => orderId === request.orderId && state === 'running') : [],
   );
-  const refusals: Refusal[] = listed.flatMap(({ found }) => (found.ok ? [] : found.problems));
+  const errors: CloudError[] = listed.flatMap(({ found }) => (found.ok ? [] : found.problems));
   const taken = new Set(instances.map(({ id }) => id));
-  const free = listed.filter(({ host, found }) => found.ok && !taken.has(`${host.name}/${markOf(order)}`)).map(({ host }) => host);
-  const places = Array.from({ length: Math.max(0, order.count - instances.length) });
-  await pooled(places, async () => {
+  const free = listed
+    .filter(({ host, found }) => found.ok && !taken.has(`${host.name}/${instanceFolderName(request)}`))
+    .map(({ host }) => host);
+  const places = Array.from({ length: Math.max(0, request.count - instances.length) });
+  await mapConcurrently(places, async () => {
     for (let host = free.shift(); host !== undefined && !signal.aborted; host = free.shift()) {
-      const started = await start(host, candidates.get(host) as string, order, call);
+      const started = await start(host, candidates.get(host) as string, request, call);
       if (started.ok) return instances.push(started.value);
-      refusals.push(...started.refusals);
+      errors.push(...started.errors);
     }
     return 0;
   });
-  if (instances.length >= order.count) return { instances, refusals: [] };
-  return { instances, refusals: [...refusals, ...(signal.aborted ? [] : [tooFew(order, instances.length, candidates.size)])] };
+  if (instances.length >= request.count) return { instances, errors: [] };
+  return { instances, errors: [...errors, ...(signal.aborted ? [] : [tooFew(request, instances.length, candidates.size)])] };
 }
 
-type Started = { readonly ok: true; readonly value: Instance } | { readonly ok: false; readonly refusals: readonly Refusal[] };
+type Started = { readonly ok: true; readonly value: Instance } | { readonly ok: false; readonly errors: readonly CloudError[] };
 
-async function start(host: Host, machineType: string, order: LaunchOrder, call: Call): Promise<Started> {
-  const marks = { ...order, machineType };
-  const { lines, refusal } = await call(host, startProgram(host.folder, marks, order.userData, Math.ceil(order.wallMsMax / 1000)));
-  if (refusal !== null) return { ok: false, refusals: [refusal] };
+async function start(host: Host, machineType: string, request: CloudLaunchRequest, call: Call): Promise<Started> {
+  const marks = { ...request, machineType };
+  const { lines, error } = await call(host, startInstanceScript(host.folder, marks, request.userData, Math.ceil(request.wallMsMax / 1000)));
+  if (error !== null) return { ok: false, errors: [error] };
   const [word = 'nothing', ...rest] = (lines.at(-1) ?? '').split(' ');
-  if (word === 'started' || word === 'running') return { ok: true, value: instanceOf(host, order.region, { ...marks, state: 'running' }) };
+  if (word === 'started' || word === 'running')
+    return { ok: true, value: instanceOf(host, request.region, { ...marks, state: 'running' }) };
   const why = word === 'busy' ? `it is busy with ${rest.join(' ')}` : `the instance did not start (${word}): ${rest.join(' ')}`;
   const hint = word === 'busy' ? `wait, or run quilt-swarm reap ${rest[0]?.split('.')[0]}` : 'use another run ID, or check the host';
   const cause = word === 'busy' ? 'capacity' : 'vendor';
-  return { ok: false, refusals: [{ code: 'QUILT_SSH_START', message: `${host.name}: ${why}`, hint, cause }] };
+  return { ok: false, errors: [{ code: 'QUILT_SSH_START', message: `${host.name}: ${why}`, hint, cause }] };
 }
 
 interface Filter {
@@ -159,14 +171,14 @@ interface Filter {
   readonly runId: string | null;
 }
 
-type Listed = { readonly ok: true; readonly value: readonly Instance[] } | { readonly ok: false; readonly problems: readonly Refusal[] };
+type Listed = { readonly ok: true; readonly value: readonly Instance[] } | { readonly ok: false; readonly problems: readonly CloudError[] };
 
 /** Fails if any host is unreachable, because it may be running an instance. */
 async function list(hosts: readonly Host[], call: Call, { region, runId }: Filter): Promise<Listed> {
-  const answers = await pooled(hosts, async (host) => ({ host, ...(await call(host, listProgram(host.folder))) }));
-  const refusals = answers.flatMap(({ refusal }) => (refusal === null ? [] : [refusal]));
-  if (refusals.length > 0) return { ok: false, problems: refusals };
-  const instances = answers.flatMap(({ host, lines }) =>
+  const results = await mapConcurrently(hosts, async (host) => ({ host, ...(await call(host, listInstancesScript(host.folder))) }));
+  const errors = results.flatMap(({ error }) => (error === null ? [] : [error]));
+  if (errors.length > 0) return { ok: false, problems: errors };
+  const instances = results.flatMap(({ host, lines }) =>
     lines.map((line) => {
       const [run = '', orderId = '', expires = '', machineType = '', state] = line.split(' ');
       const marks = { runId: run, orderId, expiresWallMs: Number(expires), machineType };
@@ -176,10 +188,10 @@ async function list(hosts: readonly Host[], call: Call, { region, runId }: Filte
   return { ok: true, value: instances.filter((instance) => runId === null || instance.runId === runId) };
 }
 
-type InstanceMarks = Pick<Instance, 'runId' | 'orderId' | 'expiresWallMs' | 'machineType' | 'state'>;
+type InstanceFields = Pick<Instance, 'runId' | 'orderId' | 'expiresWallMs' | 'machineType' | 'state'>;
 
-const instanceOf = (host: Host, region: string, { runId, orderId, expiresWallMs, machineType, state }: InstanceMarks): Instance => ({
-  id: `${host.name}/${markOf({ runId, orderId })}`,
+const instanceOf = (host: Host, region: string, { runId, orderId, expiresWallMs, machineType, state }: InstanceFields): Instance => ({
+  id: `${host.name}/${instanceFolderName({ runId, orderId })}`,
   runId,
   orderId,
   expiresWallMs,
@@ -193,58 +205,58 @@ const instanceOf = (host: Host, region: string, { runId, orderId, expiresWallMs,
 });
 
 /** Maps `work` over the items with limited concurrency, keeping their order. */
-async function pooled<Item, Answer>(items: readonly Item[], work: (item: Item) => Promise<Answer>): Promise<Answer[]> {
-  const answers: Answer[] = [];
+async function mapConcurrently<Item, Answer>(items: readonly Item[], work: (item: Item) => Promise<Answer>): Promise<Answer[]> {
+  const results: Answer[] = [];
   let next = 0;
   const worker = async (): Promise<void> => {
-    for (let index = next++; index < items.length; index = next++) answers[index] = await work(items[index] as Item);
+    for (let index = next++; index < items.length; index = next++) results[index] = await work(items[index] as Item);
   };
-  await Promise.all(Array.from({ length: Math.min(CALLS_MAX, items.length) }, worker));
-  return answers;
+  await Promise.all(Array.from({ length: Math.min(CONCURRENT_CALLS_MAX, items.length) }, worker));
+  return results;
 }
 
-const wrong = (message: string, hint: string): Refusal => ({ code: 'QUILT_SSH_ORDER', message, hint, cause: 'invalid' });
+const invalid = (message: string, hint: string): CloudError => ({ code: 'QUILT_SSH_ORDER', message, hint, cause: 'invalid' });
 
-function wrongIn(order: LaunchOrder, inventory: Inventory): Refusal[] {
-  const { region, machineTypes, zones, count, markets, userData, runId, orderId, wallMsMax, image } = order;
+function validateRequest(request: CloudLaunchRequest, inventory: Inventory): CloudError[] {
+  const { region, machineTypes, zones, count, markets, userData, runId, orderId, wallMsMax, image } = request;
   const hosts = inventory.get(region);
-  if (hosts === undefined) return [wrong(`the inventory has no group '${region}'`, suggestion(region, [...inventory.keys()]))];
-  const refusals: Refusal[] = [];
+  if (hosts === undefined) return [invalid(`the inventory has no group '${region}'`, suggestion(region, [...inventory.keys()]))];
+  const errors: CloudError[] = [];
   const strange = machineTypes.find((type) => type !== 'host' && !CORES_TYPE.test(type));
-  const found = candidatesFor(order, hosts).size;
+  const found = candidatesFor(request, hosts).size;
   const labels = new Set(hosts.flatMap((host) => Object.values(host.labels)));
   const nowhere = zones.find((zone) => !labels.has(zone));
   if (strange !== undefined)
-    refusals.push(wrong(`ssh has no instance type '${strange}'`, 'use host for a whole host, or c8 for eight of its cores'));
-  if (nowhere !== undefined) refusals.push(wrong(`no host of ${region} has the label '${nowhere}'`, suggestion(nowhere, [...labels])));
-  if (count < 1) refusals.push(wrong(`cannot launch ${count} instances`, 'launch at least one'));
+    errors.push(invalid(`ssh has no instance type '${strange}'`, 'use host for a whole host, or c8 for eight of its cores'));
+  if (nowhere !== undefined) errors.push(invalid(`no host of ${region} has the label '${nowhere}'`, suggestion(nowhere, [...labels])));
+  if (count < 1) errors.push(invalid(`cannot launch ${count} instances`, 'launch at least one'));
   else if (strange === undefined && count > found)
-    refusals.push(
-      wrong(
+    errors.push(
+      invalid(
         `${count} instances were requested, but only ${found} hosts of ${region} match`,
         'launch fewer instances, or add hosts (type cN requires `cores` in the inventory)',
       ),
     );
-  if (!markets.includes('on-demand')) refusals.push(wrong('ssh has no spot market', 'omit @spot, or use @spot+'));
-  if (image !== null) refusals.push(wrong('ssh hosts cannot boot an image', 'omit --image'));
+  if (!markets.includes('on-demand')) errors.push(invalid('ssh has no spot market', 'omit @spot, or use @spot+'));
+  if (image !== null) errors.push(invalid('ssh hosts cannot boot an image', 'omit --image'));
   if (Buffer.byteLength(userData) > USER_DATA_BYTES_MAX)
-    refusals.push(wrong('the boot script is too long', `at most ${USER_DATA_BYTES_MAX} bytes`));
-  if (userData !== '' && !userData.startsWith('#!')) refusals.push(wrong('the boot script is not a script', 'it must start with #!'));
-  if (userData.includes('\0')) refusals.push(wrong('the boot script contains a zero byte', 'a shell script must be text'));
-  if (!WORD.test(runId) || !isMark(markOf(order)))
-    refusals.push(wrong(`'${runId}' and '${orderId}' are not valid tag values`, 'use only letters, digits and -'));
-  if (!(wallMsMax > 0)) refusals.push(wrong(`invalid kill timer: ${wallMsMax} ms`, 'use a duration above 0'));
-  return refusals;
+    errors.push(invalid('the boot script is too long', `at most ${USER_DATA_BYTES_MAX} bytes`));
+  if (userData !== '' && !userData.startsWith('#!')) errors.push(invalid('the boot script is not a script', 'it must start with #!'));
+  if (userData.includes('\0')) errors.push(invalid('the boot script contains a zero byte', 'a shell script must be text'));
+  if (!WORD.test(runId) || !isFolderName(instanceFolderName(request)))
+    errors.push(invalid(`'${runId}' and '${orderId}' are not valid tag values`, 'use only letters, digits and -'));
+  if (!(wallMsMax > 0)) errors.push(invalid(`invalid kill timer: ${wallMsMax} ms`, 'use a duration above 0'));
+  return errors;
 }
 
-const tooFew = ({ region, count }: LaunchOrder, got: number, fit: number): Refusal => ({
+const tooFew = ({ region, count }: CloudLaunchRequest, got: number, fit: number): CloudError => ({
   code: 'QUILT_SSH_SHORT',
   message: `started ${got} of ${count} instances: none of the ${fit} matching hosts of ${region} is still free`,
   hint: 'launch fewer instances, stop other runs, or add hosts to the inventory',
   cause: 'capacity',
 });
 
-const notEnded = (host: Host, line: string): Refusal => ({
+const notTerminated = (host: Host, line: string): CloudError => ({
   code: 'QUILT_SSH_END',
   message: `${host.name}: still running: ${line.replace(/^left /, '')}`,
   hint: `check ${host.folder} on the host; at the latest, the kill timer terminates the instance`,
@@ -254,12 +266,12 @@ const notEnded = (host: Host, line: string): Refusal => ({
 async function check(hosts: readonly Host[], region: string, call: Call, checkPlatform: PlatformCheck): Promise<readonly CloudFinding[]> {
   if (hosts.length === 0)
     return [{ name: region, isOk: false, detail: 'the inventory has no such group', remedy: 'add it to the file in QUILT_SSH_HOSTS' }];
-  return pooled(hosts, async (host) => {
-    const [{ lines, refusal }, mismatch] = await Promise.all([call(host, lookProgram(host.folder)), checkPlatform(host)]);
+  return mapConcurrently(hosts, async (host) => {
+    const [{ lines, error }, mismatch] = await Promise.all([call(host, prerequisitesScript(host.folder)), checkPlatform(host)]);
     const { name } = host;
     if (mismatch !== null) return { name, isOk: false, detail: mismatch.message, remedy: mismatch.hint ?? '' };
     if (lines.length > 0) return { name, isOk: false, detail: lines.join(', '), remedy: 'install it on the host' };
-    if (refusal !== null) return { name, isOk: false, detail: refusal.message, remedy: refusal.hint ?? '' };
+    if (error !== null) return { name, isOk: false, detail: error.message, remedy: error.hint ?? '' };
     return { name, isOk: true, detail: 'reachable, and has all prerequisites' };
   });
 }
@@ -267,7 +279,7 @@ async function check(hosts: readonly Host[], region: string, call: Call, checkPl
 export const cloudType: CloudType = {
   name: 'ssh',
   summary: 'existing hosts, reached with the local ssh client; QUILT_SSH_HOSTS names the inventory file',
-  selfEnd: 'process',
+  selfTermination: 'process',
   userDataBytesMax: USER_DATA_BYTES_MAX,
   markets: ['on-demand'],
   boot: 'script',

@@ -31,7 +31,7 @@ export type Inventory = ReadonlyMap<string, readonly Host[]>;
 const HOSTS_MAX = 4096;
 const DEFAULT_FOLDER = '.quilt/machines';
 
-const hostShape = z.strictObject({
+const hostSchema = z.strictObject({
   // No leading '-', which ssh would parse as an option.
   host: z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,252}$/, 'is not a valid host name or address'),
   user: z
@@ -46,8 +46,8 @@ const hostShape = z.strictObject({
     .regex(/^[^\0\n]{1,200}$/)
     .default(DEFAULT_FOLDER),
 });
-const groupShape = z.array(hostShape).min(1);
-const fileShape = z.record(z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, 'is not a valid group name'), groupShape);
+const groupSchema = z.array(hostSchema).min(1);
+const fileSchema = z.record(z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, 'is not a valid group name'), groupSchema);
 
 const EXAMPLE = 'frankfurt: [{ host: 10.0.0.5, user: load, cores: 8, labels: { rack: r1 } }]';
 
@@ -68,19 +68,19 @@ export function readInventory(path: string | undefined): Result<Inventory> {
 
 function inventoryOf(content: unknown, path: string): Result<Inventory> {
   const groups = Array.isArray(content) ? { [basename(path, extname(path))]: content } : content;
-  const parsed = fileShape.safeParse(groups);
-  const wrong = (message: string, key = ''): Problem => ({ code: 'QUILT_SSH_HOSTS', file: path, key, message, hint: EXAMPLE });
-  if (!parsed.success) return fail(...parsed.error.issues.map(({ message, path: key }) => wrong(message, key.join('.'))));
+  const parsed = fileSchema.safeParse(groups);
+  const invalid = (message: string, key = ''): Problem => ({ code: 'QUILT_SSH_HOSTS', file: path, key, message, hint: EXAMPLE });
+  if (!parsed.success) return fail(...parsed.error.issues.map(({ message, path: key }) => invalid(message, key.join('.'))));
   const inventory = new Map(Object.entries(parsed.data).map(([group, hosts]) => [group, hosts.map(hostOf)]));
   const names = [...inventory.values()].flat().map(({ name }) => name);
-  const twice = names.filter((name, index) => names.indexOf(name) < index);
-  if (twice.length > 0) return fail(...twice.map((name) => wrong(`${name} is listed twice`)));
+  const duplicates = names.filter((name, index) => names.indexOf(name) < index);
+  if (duplicates.length > 0) return fail(...duplicates.map((name) => invalid(`${name} is listed twice`)));
   return names.length <= HOSTS_MAX
     ? ok(inventory)
-    : fail(wrong(`the inventory has ${names.length} hosts; at most ${HOSTS_MAX} are allowed`));
+    : fail(invalid(`the inventory has ${names.length} hosts; at most ${HOSTS_MAX} are allowed`));
 }
 
-const hostOf = ({ host, user, port, cores, labels, folder }: z.infer<typeof hostShape>): Host => ({
+const hostOf = ({ host, user, port, cores, labels, folder }: z.infer<typeof hostSchema>): Host => ({
   name: port === 22 ? host : `${host}:${port}`,
   host,
   user: user ?? null,

@@ -8,19 +8,19 @@ import type { NodeId } from '../../core/messages.ts';
 import { encodeFrame } from './frames.ts';
 import type { MeshCounters, MeshLimits } from './types.ts';
 
-interface Waiting {
+interface QueuedMessage {
   readonly bytes: Uint8Array;
   readonly settle: (handedOver: boolean) => void;
 }
 
 interface Outbox {
-  readonly queue: Waiting[];
+  readonly queue: QueuedMessage[];
   queuedBytes: number;
   stream: Stream | null;
   pumping: boolean;
 }
 
-export interface DirectInit {
+export interface DirectChannelInit {
   readonly limits: MeshLimits;
   readonly counters: MeshCounters;
   /** Opens the stream within a time limit, dialing if necessary. Resolves to null if the peer is unreachable. */
@@ -29,24 +29,24 @@ export interface DirectInit {
   readonly outage: (peer: NodeId) => Promise<void> | undefined;
 }
 
-export interface Direct {
+export interface DirectChannel {
   send(peer: NodeId, bytes: Uint8Array): Promise<boolean>;
   /** Call when the last connection to the peer has closed. */
   forget(peer: NodeId): void;
   stop(): void;
 }
 
-export function createDirect({ limits, counters, open, outage }: DirectInit): Direct {
+export function createDirectChannel({ limits, counters, open, outage }: DirectChannelInit): DirectChannel {
   const outboxes = new Map<NodeId, Outbox>();
   let stopped = false;
 
-  const drop = (waiting: Waiting): void => {
+  const drop = (queued: QueuedMessage): void => {
     counters.dropped += 1;
-    waiting.settle(false);
+    queued.settle(false);
   };
 
   const dropAll = (outbox: Outbox): void => {
-    for (const waiting of outbox.queue.splice(0)) drop(waiting);
+    for (const queued of outbox.queue.splice(0)) drop(queued);
     outbox.queuedBytes = 0;
   };
 
@@ -88,17 +88,17 @@ export function createDirect({ limits, counters, open, outage }: DirectInit): Di
    * a new stream for the rest.
    */
   const writeQueued = async (stream: Stream, outbox: Outbox): Promise<void> => {
-    for (let waiting = outbox.queue.shift(); waiting !== undefined; waiting = outbox.queue.shift()) {
-      outbox.queuedBytes -= waiting.bytes.byteLength;
+    for (let queued = outbox.queue.shift(); queued !== undefined; queued = outbox.queue.shift()) {
+      outbox.queuedBytes -= queued.bytes.byteLength;
       try {
-        const canSendMore = stream.send(encodeFrame(waiting.bytes));
+        const canSendMore = stream.send(encodeFrame(queued.bytes));
         counters.directOutMessages += 1;
-        counters.directOutBytes += waiting.bytes.byteLength;
-        waiting.settle(true);
+        counters.directOutBytes += queued.bytes.byteLength;
+        queued.settle(true);
         if (!canSendMore) await stream.onDrain();
       } catch {
         // The stream was closed or reset. A second `settle` is harmless if the failure occurred while waiting for drain.
-        drop(waiting);
+        drop(queued);
         if (outbox.stream === stream) outbox.stream = null;
         return;
       }

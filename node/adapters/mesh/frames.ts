@@ -10,7 +10,7 @@ export interface FrameDecoder {
   push(chunk: Uint8Array): Uint8Array[];
   readonly malformed: boolean;
   /** Buffered bytes of the incomplete frame, including its header. */
-  readonly heldBytes: number;
+  readonly bufferedBytes: number;
 }
 
 /** Encodes a frame into a single buffer, so that a small message costs one encryption and one write. */
@@ -73,7 +73,7 @@ export function createFrameDecoder(messageBytesMax: number): FrameDecoder {
     get malformed() {
       return malformed;
     },
-    get heldBytes() {
+    get bufferedBytes() {
       return heldBytes;
     },
   };

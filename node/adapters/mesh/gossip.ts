@@ -122,7 +122,7 @@ export function wireGossip(
   deliver: (from: string, topic: string, bytes: Uint8Array) => void,
 ): () => void {
   let elapsedMs = 0;
-  const allows = createAuthorLimit(limits.bookPeersMax);
+  const allows = createAuthorLimit(limits.addressBookPeersMax);
   for (const topic of topics) {
     service.topicValidators.set(topic, (_peer, message) => {
       const { byteLength } = message.data;

@@ -37,7 +37,7 @@ interface Transports {
   dial(address: Multiaddr, options: { signal: AbortSignal; onProgress: (event: { type: string }) => void }): Promise<Connection>;
 }
 
-export type Host = Libp2p<{ gossip: GossipService; transports: Transports }>;
+export type Libp2pHost = Libp2p<{ gossip: GossipService; transports: Transports }>;
 
 /** Returns a host that is not yet started, so that handlers can be registered before the first connection. */
 export async function createHost(
@@ -46,7 +46,7 @@ export async function createHost(
   topics: readonly string[],
   gater: ConnectionGater,
   isMember: IdentifyInit['isMember'] = () => false,
-): Promise<Host> {
+): Promise<Libp2pHost> {
   const services = {
     identify: identifyService({ limits, isRelayed: init.relayed === true, isMember }),
     gossip: gossipService(topics, limits),
@@ -79,7 +79,7 @@ export async function createHost(
     logger: SILENT,
     nodeInfo: { name: 'quilt-swarm', userAgent: 'quilt-swarm' },
     services,
-  }) as unknown as Host;
+  }) as unknown as Libp2pHost;
 }
 
 /**

@@ -29,11 +29,11 @@ interface Gossipsub {
  * Skips the peer store writes that record a protocol or timestamp. libp2p rewrites a peer's whole record for every
  * stream and dial, and only relay discovery reads those fields.
  */
-function dropNotes(peerStore: PeerStore, self: PeerId): void {
+function skipMetadataWrites(peerStore: PeerStore, self: PeerId): void {
   const merge = peerStore.merge.bind(peerStore);
   peerStore.merge = async (id, data, options) => {
-    const isNote = data.tags === undefined && (data.protocols !== undefined || data.metadata !== undefined);
-    if (!isNote || id.equals(self)) return merge(id, data, options);
+    const isMetadataUpdate = data.tags === undefined && (data.protocols !== undefined || data.metadata !== undefined);
+    if (!isMetadataUpdate || id.equals(self)) return merge(id, data, options);
     return { id, addresses: [], protocols: [], metadata: new Map(), tags: new Map() };
   };
 }
@@ -53,7 +53,7 @@ export const identifyService =
       protocols: gossipsub().protocols,
       listenAddrs: [],
     });
-    dropNotes(peerStore, peerId);
+    skipMetadataWrites(peerStore, peerId);
     events.addEventListener('connection:open', ({ detail: connection }) => {
       if (!isMember(connection.remotePeer.toString())) service.identify(connection).catch(() => {});
       else queueMicrotask(() => events.safeDispatchEvent('peer:identify', { detail: resultOf(connection) }));

@@ -21,7 +21,7 @@ function throttle(stream: Stream): void {
   setTimeout(() => stream.readStatus === 'paused' && stream.resume(), THROTTLE_MS).unref();
 }
 
-interface Inbound {
+interface InboundStream {
   readonly stream: Stream;
   readonly decoder: FrameDecoder;
   /** A request must complete within REQUEST_SWEEPS_MAX sweeps, whereas a direct stream may be idle between frames indefinitely. */
@@ -39,26 +39,26 @@ export interface InboundStreams {
 }
 
 export function createInboundStreams(limits: MeshLimits, counters: MeshCounters, handlers: MeshHandlers): InboundStreams {
-  const open = new Set<Inbound>();
-  const busy = new Map<NodeId, number>();
+  const open = new Set<InboundStream>();
+  const activeRequests = new Map<NodeId, number>();
 
-  const refuse = (inbound: Inbound, why: string): void => {
+  const reject = (inbound: InboundStream, why: string): void => {
     counters.malformed += 1;
     open.delete(inbound);
     inbound.stream.abort(new Error(why));
   };
 
-  const track = (stream: Stream, bytesMax: number, request: boolean, onFrame: (frame: Uint8Array) => void): Inbound => {
-    const inbound: Inbound = { stream, decoder: createFrameDecoder(bytesMax), request, heldBytes: 0, stalledSweeps: 0, sweeps: 0 };
+  const track = (stream: Stream, bytesMax: number, request: boolean, onFrame: (frame: Uint8Array) => void): InboundStream => {
+    const inbound: InboundStream = { stream, decoder: createFrameDecoder(bytesMax), request, heldBytes: 0, stalledSweeps: 0, sweeps: 0 };
     open.add(inbound);
     stream.addEventListener('message', (event) => {
       if (!open.has(inbound)) return;
       for (const frame of inbound.decoder.push(event.data.subarray())) onFrame(frame);
-      if (inbound.decoder.malformed) refuse(inbound, 'frame too large');
+      if (inbound.decoder.malformed) reject(inbound, 'frame too large');
     });
     const ended = (): void => {
       // The stream ended in mid-frame: the sender declared a wrong length or crashed.
-      if (open.delete(inbound) && inbound.decoder.heldBytes > 0) counters.malformed += 1;
+      if (open.delete(inbound) && inbound.decoder.bufferedBytes > 0) counters.malformed += 1;
     };
     stream.addEventListener('close', ended);
     // The peer has finished writing. Close this side too, or the stream would stay half-open forever.
@@ -69,8 +69,8 @@ export function createInboundStreams(limits: MeshLimits, counters: MeshCounters,
     return inbound;
   };
 
-  const answer = async (from: NodeId, protocol: RequestProtocol, stream: Stream, bytes: Uint8Array): Promise<void> => {
-    busy.set(from, (busy.get(from) ?? 0) + 1);
+  const respond = async (from: NodeId, protocol: RequestProtocol, stream: Stream, bytes: Uint8Array): Promise<void> => {
+    activeRequests.set(from, (activeRequests.get(from) ?? 0) + 1);
     try {
       const response = await handlers.request(from, protocol, bytes);
       if (response.byteLength > limits.responseBytesMax) throw new Error('response too large');
@@ -80,9 +80,9 @@ export function createInboundStreams(limits: MeshLimits, counters: MeshCounters,
       counters.refusedRequests += 1;
       stream.abort(error instanceof Error ? error : new Error(String(error)));
     } finally {
-      const left = (busy.get(from) ?? 1) - 1;
-      if (left > 0) busy.set(from, left);
-      else busy.delete(from);
+      const left = (activeRequests.get(from) ?? 1) - 1;
+      if (left > 0) activeRequests.set(from, left);
+      else activeRequests.delete(from);
     }
   };
 
@@ -101,27 +101,27 @@ export function createInboundStreams(limits: MeshLimits, counters: MeshCounters,
     onRequest(protocol, stream, connection) {
       const from = connection.remotePeer.toString();
       counters.requestsIn += 1;
-      if ((busy.get(from) ?? 0) >= limits.requestsPerPeerMax) {
+      if ((activeRequests.get(from) ?? 0) >= limits.requestsPerPeerMax) {
         counters.refusedRequests += 1;
         stream.abort(new Error('too many concurrent requests'));
         return;
       }
-      let asked = false;
+      let isReceived = false;
       const inbound = track(stream, limits.requestBytesMax, true, (frame) => {
-        if (asked) return;
-        asked = true;
+        if (isReceived) return;
+        isReceived = true;
         open.delete(inbound);
-        void answer(from, protocol, stream, frame);
+        void respond(from, protocol, stream, frame);
       });
     },
     sweep() {
       for (const inbound of open) {
-        const held = inbound.decoder.heldBytes;
+        const held = inbound.decoder.bufferedBytes;
         inbound.sweeps += 1;
         inbound.stalledSweeps = held > 0 && held === inbound.heldBytes ? inbound.stalledSweeps + 1 : 0;
         inbound.heldBytes = held;
-        if (inbound.stalledSweeps >= STALLED_SWEEPS_MAX) refuse(inbound, 'frame stalled');
-        else if (inbound.request && inbound.sweeps > REQUEST_SWEEPS_MAX) refuse(inbound, 'timed out receiving the request');
+        if (inbound.stalledSweeps >= STALLED_SWEEPS_MAX) reject(inbound, 'frame stalled');
+        else if (inbound.request && inbound.sweeps > REQUEST_SWEEPS_MAX) reject(inbound, 'timed out receiving the request');
       }
     },
   };

@@ -19,11 +19,11 @@ export const DEFAULT_MESH_LIMITS: MeshLimits = {
   queueMessagesMax: 512,
   queueBytesMax: 16 * MIB,
   connectionsMax: 4096,
-  bookPeersMax: 8192,
+  addressBookPeersMax: 8192,
   // When one machine starts hundreds of nodes concurrently, a handshake can wait seconds for the CPU.
   dialMsMax: 12_000,
   // Longer than the round-trip time between any two regions.
-  answerMsMax: 1_000,
+  responseMsMax: 1_000,
   requestMsMax: 30_000,
   sweepMs: 5_000,
   silenceMsMax: 45_000,

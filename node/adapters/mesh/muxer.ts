@@ -83,7 +83,7 @@ function createCork(muxer: YamuxMuxer): () => void {
   };
 }
 
-function adjust(stream: YamuxStream, socket: Socket | undefined, cork: () => void): YamuxStream {
+function patchStream(stream: YamuxStream, socket: Socket | undefined, cork: () => void): YamuxStream {
   // The stream keeps unsent data and retries while the connection accepts more.
   const sendData = stream.sendData.bind(stream);
   let poll: NodeJS.Timeout | undefined;
@@ -120,7 +120,7 @@ export const streamMuxer = (options: Parameters<typeof yamux>[0]) => (): StreamM
       const cork = createCork(internals);
       internals._newStream = (...parameters) => {
         cork();
-        return adjust(newStream(...parameters), socketUnder(connection as Layer), cork);
+        return patchStream(newStream(...parameters), socketUnder(connection as Layer), cork);
       };
       return muxer;
     },

@@ -7,7 +7,7 @@
 import { connect, type Socket } from 'node:net';
 import type { Connection, StreamMuxer } from '@libp2p/interface';
 import type { NodeId } from '../../core/messages.ts';
-import type { Host } from './host.ts';
+import type { Libp2pHost } from './host.ts';
 import { capRetransmissionTimeout } from './socket.ts';
 import type { MeshCounters, MeshLimits } from './types.ts';
 
@@ -34,18 +34,18 @@ const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout
 function isPathIntact({ remoteAddress = '', remotePort = 0, localAddress }: Socket, timeoutMs: number): Promise<boolean> {
   return new Promise((resolve) => {
     const probe = connect({ host: remoteAddress, port: remotePort, timeout: timeoutMs }).unref();
-    const answer = (isIntact: boolean): void => {
+    const finish = (isIntact: boolean): void => {
       probe.destroy();
       resolve(isIntact);
     };
-    probe.once('connect', () => answer(probe.localAddress === localAddress));
-    probe.once('timeout', () => setImmediate(answer, false));
-    probe.once('error', () => answer(false));
+    probe.once('connect', () => finish(probe.localAddress === localAddress));
+    probe.once('timeout', () => setImmediate(finish, false));
+    probe.once('error', () => finish(false));
   });
 }
 
-export class Recovery {
-  readonly #host: Host;
+export class ConnectionRecovery {
+  readonly #host: Libp2pHost;
   readonly #limits: MeshLimits;
   readonly #counters: MeshCounters;
   /** The latest connection that this node dialed to each peer. */
@@ -53,7 +53,7 @@ export class Recovery {
   readonly #watched = new Set<NodeId>();
   readonly #outages = new Map<NodeId, Promise<void>>();
 
-  constructor(host: Host, limits: MeshLimits, counters: MeshCounters) {
+  constructor(host: Libp2pHost, limits: MeshLimits, counters: MeshCounters) {
     this.#host = host;
     this.#limits = limits;
     this.#counters = counters;
@@ -65,7 +65,7 @@ export class Recovery {
   }
 
   /** Call after queuing a message for `peer`. Starts watching the connection for inbound traffic. */
-  expectAnswer(peer: NodeId): void {
+  expectResponse(peer: NodeId): void {
     const connection = this.#dialed.get(peer);
     if (connection === undefined || this.#watched.has(peer)) return;
     this.#watched.add(peer);
@@ -86,26 +86,26 @@ export class Recovery {
     if (socket !== undefined) capRetransmissionTimeout(socket);
     if (opened.direction === 'outbound') this.#dialed.set(opened.remotePeer.toString(), opened);
     for (const earlier of this.#host.getConnections(opened.remotePeer)) {
-      if (opened.timeline.open - earlier.timeline.open < SIMULTANEOUS * this.#limits.answerMsMax) continue;
+      if (opened.timeline.open - earlier.timeline.open < SIMULTANEOUS * this.#limits.responseMsMax) continue;
       this.#counters.replaced += 1;
       earlier.abort(new Error('replaced by a newer connection'));
     }
   }
 
   async #watch(peer: NodeId, connection: Connection): Promise<void> {
-    const { answerMsMax } = this.#limits;
+    const { responseMsMax } = this.#limits;
     const { socket } = internalsOf(connection).maConn;
     if (socket === undefined) return;
     const readBytes = socket.bytesRead;
-    await sleep(answerMsMax);
+    await sleep(responseMsMax);
     const isSilent = (): boolean => connection.status === 'open' && socket.bytesRead === readBytes;
     if (!isSilent()) return;
     internalsOf(connection)
       .muxer.ping()
       .catch(() => {});
-    await sleep(answerMsMax);
-    if (isSilent() && (await isPathIntact(socket, answerMsMax))) {
-      for (let waited = 0; waited < SLOW_PEER && isSilent(); waited++) await sleep(answerMsMax);
+    await sleep(responseMsMax);
+    if (isSilent() && (await isPathIntact(socket, responseMsMax))) {
+      for (let waited = 0; waited < SLOW_PEER && isSilent(); waited++) await sleep(responseMsMax);
       if (isSilent()) await this.#dial(connection, new AbortController().signal, () => {});
       return;
     }
@@ -120,9 +120,9 @@ export class Recovery {
    * the old connection. Once the peer responds to one dial, the others are aborted.
    */
   async #redial(silent: Connection, isSilent: () => boolean): Promise<void> {
-    const { answerMsMax } = this.#limits;
+    const { responseMsMax } = this.#limits;
     const unanswered = new Set<AbortController>();
-    const giveUp = (dial: AbortController): void => void (unanswered.delete(dial) && dial.abort());
+    const abandon = (dial: AbortController): void => void (unanswered.delete(dial) && dial.abort());
     const answered = new Set<AbortController>();
     const ended = Promise.withResolvers<void>();
     silent.addEventListener('close', () => ended.resolve(), { once: true });
@@ -130,26 +130,26 @@ export class Recovery {
       if (answered.size === 0) {
         const dial = new AbortController();
         unanswered.add(dial);
-        void sleep(UNANSWERED_DIAL * answerMsMax).then(() => giveUp(dial));
-        const onAnswer = (): void => {
+        void sleep(UNANSWERED_DIAL * responseMsMax).then(() => abandon(dial));
+        const onResponse = (): void => {
           unanswered.delete(dial);
           answered.add(dial);
-          unanswered.forEach(giveUp);
+          unanswered.forEach(abandon);
         };
-        void this.#dial(silent, dial.signal, onAnswer).then(() => answered.delete(dial));
+        void this.#dial(silent, dial.signal, onResponse).then(() => answered.delete(dial));
       }
-      await Promise.race([sleep(DIAL_PERIOD * answerMsMax), ended.promise]);
+      await Promise.race([sleep(DIAL_PERIOD * responseMsMax), ended.promise]);
     }
     for (const dial of [...unanswered, ...(silent.status === 'open' ? answered : [])]) dial.abort();
   }
 
   /** Bypasses libp2p's dial queue, which would merge concurrent dials to one peer. */
-  async #dial({ remoteAddr }: Connection, signal: AbortSignal, onAnswer: () => void): Promise<void> {
+  async #dial({ remoteAddr }: Connection, signal: AbortSignal, onResponse: () => void): Promise<void> {
     this.#counters.redials += 1;
     await this.#host.services.transports
       .dial(remoteAddr, {
         signal: AbortSignal.any([signal, AbortSignal.timeout(this.#limits.dialMsMax)]),
-        onProgress: ({ type }) => void (type === 'upgrader:encrypt-outbound-connection' && onAnswer()),
+        onProgress: ({ type }) => void (type === 'upgrader:encrypt-outbound-connection' && onResponse()),
       })
       .catch(() => {});
   }

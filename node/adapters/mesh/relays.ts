@@ -6,7 +6,7 @@ import type { IdentifyResult } from '@libp2p/interface';
 import { CODE_P2P } from '@multiformats/multiaddr';
 import { isRelayedAddress } from '../../base/multiaddr.ts';
 import type { NodeId } from '../../core/messages.ts';
-import type { Host } from './host.ts';
+import type { Libp2pHost } from './host.ts';
 
 export interface Relays {
   add(relay: NodeId): void;
@@ -15,7 +15,7 @@ export interface Relays {
 }
 
 /** `dialDirectly` is called with the direct addresses of each peer that is connected only through a relay. */
-export function createRelays(host: Host, dialDirectly: (peer: NodeId, addresses: readonly string[]) => void): Relays {
+export function createRelays(host: Libp2pHost, dialDirectly: (peer: NodeId, addresses: readonly string[]) => void): Relays {
   const relays = new Set<NodeId>();
   const dialBack = ({ peerId, listenAddrs, connection }: IdentifyResult): void => {
     if (connection.status !== 'open' || host.getConnections(peerId).some(({ direct }) => direct)) return;

@@ -8,9 +8,9 @@ import type { NodeId } from '../../core/messages.ts';
 import { NO_ADDRESS, peerOf } from './dial.ts';
 
 /** A relayed node needs reservations on two seeds, and nodes that each keep only one seed can form disconnected groups. */
-const SEEDS_KEPT = 3;
+const SEED_CONNECTIONS = 3;
 
-export interface SeedKeeperInit {
+export interface SeedConnectorInit {
   readonly self: NodeId;
   /** Multiaddrs with /p2p/ID. A seed may have several. */
   readonly seeds: readonly string[];
@@ -18,13 +18,13 @@ export interface SeedKeeperInit {
   readonly dial: (peer: NodeId, addresses: readonly string[]) => Promise<Result<null>>;
 }
 
-export interface SeedKeeper {
-  keep(): Promise<void>;
+export interface SeedConnector {
+  ensureConnected(): Promise<void>;
   /** Returns the problem of the last failed dial in the most recent round. */
   problem(): Problem | null;
 }
 
-export function createSeedKeeper({ self, seeds, isConnected, dial }: SeedKeeperInit): SeedKeeper {
+export function createSeedConnector({ self, seeds, isConnected, dial }: SeedConnectorInit): SeedConnector {
   const addresses = Map.groupBy(seeds, peerOf);
   const rankOf = (peer: NodeId): number => hashString(peer, hashString(self));
   const ranked = [...addresses.keys()]
@@ -34,9 +34,9 @@ export function createSeedKeeper({ self, seeds, isConnected, dial }: SeedKeeperI
   let problem: Problem | null = ranked.length > 0 || seeds.length === 0 ? null : NO_ADDRESS;
 
   return {
-    async keep() {
+    async ensureConnected() {
       const missing = ranked.filter((peer) => !isConnected(peer));
-      const wanted = Math.min(SEEDS_KEPT, ranked.length) - (ranked.length - missing.length);
+      const wanted = Math.min(SEED_CONNECTIONS, ranked.length) - (ranked.length - missing.length);
       if (isDialing || wanted <= 0) return;
       isDialing = true;
       let failure: Problem | null = null;

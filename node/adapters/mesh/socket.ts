@@ -18,13 +18,13 @@ const INFO = { segmentBytes: 4, roundTripUs: 17, congestionWindow: 20, unsentByt
 /** The kernel may queue as much as it can send in this time, and at least two segments. */
 const QUEUE_US = 50_000;
 
-interface Calls {
+interface SocketSyscalls {
   setsockopt(fd: number, level: number, option: number, value: Uint32Array, length: number): number;
   getsockopt(fd: number, level: number, option: number, value: Uint32Array, length: Uint32Array): number;
 }
-let calls: Calls | null | undefined;
+let calls: SocketSyscalls | null | undefined;
 
-function loadCalls(): Calls | null {
+function loadCalls(): SocketSyscalls | null {
   const libc = loadKoffi()?.load(null);
   if (libc === undefined) return null;
   return {
@@ -34,7 +34,7 @@ function loadCalls(): Calls | null {
 }
 
 /** Returns null for a connection within one machine, which needs no tuning. */
-function callsFor(socket: Socket): Calls | null {
+function callsFor(socket: Socket): SocketSyscalls | null {
   if (socket.remoteAddress === socket.localAddress) return null;
   if (calls === undefined) calls = loadCalls();
   return calls;

@@ -53,10 +53,10 @@ export interface MeshLimits {
    */
   readonly connectionsMax: number;
   /** Maximum number of peers in the address book. */
-  readonly bookPeersMax: number;
+  readonly addressBookPeersMax: number;
   readonly dialMsMax: number;
   /** A peer that sends nothing for this long after a direct message is pinged, and then probed (recovery.ts). */
-  readonly answerMsMax: number;
+  readonly responseMsMax: number;
   readonly requestMsMax: number;
   /** Interval of the housekeeping timer. A frame that makes no progress for two intervals is aborted. */
   readonly sweepMs: number;

@@ -9,14 +9,14 @@ import type { Connection, ConnectionGater, MultiaddrConnection, PeerId } from '@
 import { carriesGossip } from './gossip.ts';
 import type { MeshCounters, MeshLimits } from './types.ts';
 
-interface Watched {
+interface MonitoredConnection {
   readonly wire: MultiaddrConnection;
   readonly socket: Socket | undefined;
   readBytes: number;
   silentSweeps: number;
 }
 
-export interface Watch {
+export interface ConnectionMonitor {
   readonly gater: ConnectionGater;
   /** Returns whether the peer accepted a TCP connection. Distinguishes a rejected key from an unreachable peer. */
   reached(peer: string): boolean;
@@ -27,8 +27,8 @@ export interface Watch {
   countWire(): void;
 }
 
-export function createWatch(limits: MeshLimits, counters: MeshCounters): Watch {
-  const watched = new Map<MultiaddrConnection, Watched>();
+export function createConnectionMonitor(limits: MeshLimits, counters: MeshCounters): ConnectionMonitor {
+  const watched = new Map<MultiaddrConnection, MonitoredConnection>();
   const upgraded = new WeakSet<MultiaddrConnection>();
   const gossiplessSweeps = new WeakMap<Connection, number>();
   const reached = new Set<string>();
@@ -61,7 +61,7 @@ export function createWatch(limits: MeshLimits, counters: MeshCounters): Watch {
     }
   };
 
-  const sweepGossipless: Watch['sweep'] = (connections, reopenGossip) => {
+  const sweepGossipless: ConnectionMonitor['sweep'] = (connections, reopenGossip) => {
     // After a simultaneous dial, gossipsub uses one of the two connections. The other is idle but healthy.
     const gossiping = new Set(connections.filter(carriesGossip).map(({ remotePeer }) => remotePeer.toString()));
     for (const connection of connections) {

@@ -13,7 +13,7 @@ import { createPacer } from '../../artifacts/pacer.ts';
 import type { ArtifactClock, ArtifactStore } from '../../artifacts/store.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
-import type { ArtifactsChoice } from '../../runtime/node-artifacts.ts';
+import type { ArtifactsOptions } from '../../runtime/node-artifacts.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { durationArgument } from './node-options.ts';
 
@@ -65,18 +65,18 @@ export const s3Options = (): readonly Option[] => [
 ];
 
 /** Fills in the endpoint and region from this computer's environment and AWS profile, which other machines lack. */
-export async function asUsedHere(flags: ArtifactFlags): Promise<ArtifactFlags> {
+export async function resolveArtifactFlags(flags: ArtifactFlags): Promise<ArtifactFlags> {
   if (flags.artifacts?.startsWith('s3:') !== true) return flags;
-  const { regionHere } = await import('../../adapters/s3-store.ts');
+  const { resolveLocalRegion } = await import('../../adapters/s3-store.ts');
   return {
     ...flags,
     artifactsEndpoint: flags.artifactsEndpoint ?? environmentVariable('AWS_ENDPOINT_URL'),
-    artifactsRegion: flags.artifactsRegion ?? (await regionHere(environmentVariable)),
+    artifactsRegion: flags.artifactsRegion ?? (await resolveLocalRegion(environmentVariable)),
   };
 }
 
 /** Returns the same settings as arguments for another node. */
-export function artifactWords(flags: ArtifactFlags): string[] {
+export function artifactArgs(flags: ArtifactFlags): string[] {
   const { artifacts, artifactsEvery, artifactsEndpoint: endpoint, artifactsRegion: region } = flags;
   if (artifacts === undefined) return [];
   const s3 = [
@@ -98,11 +98,11 @@ function folderProblem(path: string): Problem | null {
 }
 
 /** Returns undefined if no store is configured. Makes no request to the store. */
-export async function openChosenStore(flags: ArtifactFlags): Promise<Result<ArtifactsChoice | undefined>> {
+export async function openChosenStore(flags: ArtifactFlags): Promise<Result<ArtifactsOptions | undefined>> {
   const { artifacts: address, artifactsEvery, artifactsEndpoint, artifactsRegion } = flags;
   if (address === undefined) return ok(undefined);
-  const told: Readonly<Record<string, string | undefined>> = { AWS_ENDPOINT_URL_S3: artifactsEndpoint, AWS_REGION: artifactsRegion };
-  const environment = (name: string): string | undefined => told[name] ?? environmentVariable(name);
+  const overrides: Readonly<Record<string, string | undefined>> = { AWS_ENDPOINT_URL_S3: artifactsEndpoint, AWS_REGION: artifactsRegion };
+  const environment = (name: string): string | undefined => overrides[name] ?? environmentVariable(name);
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   // The upload rate is limited where the files are read (collector.ts).
   const opened = await openArtifactStore({ address, environment, clock, rateBps: null });
@@ -112,11 +112,11 @@ export async function openChosenStore(flags: ArtifactFlags): Promise<Result<Arti
 }
 
 /** Tests the store by using it, and returns any problems. */
-export const storeProblems = async (choice: ArtifactsChoice | undefined): Promise<readonly Problem[]> =>
+export const storeProblems = async (choice: ArtifactsOptions | undefined): Promise<readonly Problem[]> =>
   choice === undefined ? [] : choice.store.check(new AbortController().signal);
 
 /** Opens and tests the store, so that a command that starts a run fails early. */
-export async function openWorkingStore(flags: ArtifactFlags): Promise<Result<ArtifactsChoice | undefined>> {
+export async function openWorkingStore(flags: ArtifactFlags): Promise<Result<ArtifactsOptions | undefined>> {
   const opened = await openChosenStore(flags);
   if (!opened.ok) return opened;
   const problems = await storeProblems(opened.value);

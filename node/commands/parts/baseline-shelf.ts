@@ -13,12 +13,12 @@ import { openChosenStore } from './artifact-store.ts';
 import type { OpenFlags } from './open-run.ts';
 import { isStoreAddress } from './stored-report.ts';
 
-export interface ShelfFlags extends OpenFlags {
+export interface BaselineStoreFlags extends OpenFlags {
   readonly baselines?: string;
 }
 
-export interface Shelf {
-  readonly place: string;
+export interface BaselineStore {
+  readonly location: string;
   readonly names: readonly string[];
   read(name: string): Promise<Result<Uint8Array>>;
   write(name: string, text: string): Promise<Result<unknown>>;
@@ -28,7 +28,7 @@ export interface Shelf {
 const KEY_PREFIX = 'baseline.';
 const STORE_MS_MAX = 60_000;
 
-export const shelfOption = (): Option =>
+export const baselinesOption = (): Option =>
   new Option('--baselines <location>', 'folder or artifact store that holds baselines (default: baselines/ next to the scenario)').env(
     'QUILT_BASELINES',
   );
@@ -40,14 +40,14 @@ export function baselineName(text: string): string {
 
 const namesOf = (files: readonly string[]): string[] => files.flatMap((file) => /^(\w[\w.-]*)\.json$/.exec(file)?.[1] ?? []).sort();
 
-function folderShelf(place: string): Shelf {
-  const pathOf = (name: string): string => join(place, `${name}.json`);
+function folderBaselineStore(location: string): BaselineStore {
+  const pathOf = (name: string): string => join(location, `${name}.json`);
   return {
-    place,
-    names: existsSync(place) ? namesOf(readdirSync(place)) : [],
+    location,
+    names: existsSync(location) ? namesOf(readdirSync(location)) : [],
     read: async (name) => ok(readFileSync(pathOf(name))),
     async write(name, text) {
-      makeFolder(place);
+      makeFolder(location);
       writeFileSync(`${pathOf(name)}.part`, text);
       return ok(renameSync(`${pathOf(name)}.part`, pathOf(name)));
     },
@@ -55,7 +55,10 @@ function folderShelf(place: string): Shelf {
   };
 }
 
-async function withStoreShelf<T>(store: ArtifactStore, use: (shelf: Shelf) => Promise<Result<T>>): Promise<Result<T>> {
+async function withArtifactBaselineStore<T>(
+  store: ArtifactStore,
+  use: (baselines: BaselineStore) => Promise<Result<T>>,
+): Promise<Result<T>> {
   const signal = (): AbortSignal => AbortSignal.timeout(STORE_MS_MAX);
   const keyOf = (name: string): string => `${KEY_PREFIX}${name}.json`;
   const folder = mkdtempSync(join(tmpdir(), 'quilt-baseline-'));
@@ -64,7 +67,7 @@ async function withStoreShelf<T>(store: ArtifactStore, use: (shelf: Shelf) => Pr
     const listed = await store.list(KEY_PREFIX, '', signal());
     if (!listed.ok) return listed;
     return await use({
-      place: store.address,
+      location: store.address,
       names: namesOf(listed.value.items.map(({ key }) => key.slice(KEY_PREFIX.length))),
       async read(name) {
         const got = await store.getFile(keyOf(name), path, signal());
@@ -83,29 +86,29 @@ async function withStoreShelf<T>(store: ArtifactStore, use: (shelf: Shelf) => Pr
 }
 
 /** `scenario` is the path of the scenario file. If it is unknown or missing, the working folder is used in place of its folder. */
-export async function withShelf<T>(
-  flags: ShelfFlags,
+export async function withBaselineStore<T>(
+  flags: BaselineStoreFlags,
   scenario: string | undefined,
-  use: (shelf: Shelf) => Promise<Result<T>>,
+  use: (baselines: BaselineStore) => Promise<Result<T>>,
 ): Promise<Result<T>> {
-  const place = flags.baselines ?? join(scenario !== undefined && existsSync(scenario) ? dirname(scenario) : '.', 'baselines');
-  const opened = await openChosenStore({ ...flags, artifacts: isStoreAddress(place) ? place : undefined, artifactsEvery: 0 });
+  const location = flags.baselines ?? join(scenario !== undefined && existsSync(scenario) ? dirname(scenario) : '.', 'baselines');
+  const opened = await openChosenStore({ ...flags, artifacts: isStoreAddress(location) ? location : undefined, artifactsEvery: 0 });
   if (!opened.ok) return opened;
   try {
-    return await (opened.value === undefined ? use(folderShelf(place)) : withStoreShelf(opened.value.store, use));
+    return await (opened.value === undefined ? use(folderBaselineStore(location)) : withArtifactBaselineStore(opened.value.store, use));
   } catch (error) {
     if (!(error instanceof Error && 'code' in error)) throw error;
     return fail({
       code: 'QUILT_BASELINE',
-      message: `baselines in ${place}: ${error.message}`,
+      message: `baselines in ${location}: ${error.message}`,
       hint: 'use another location with --baselines',
     });
   }
 }
 
-export const noSuchBaseline = ({ place, names }: Shelf, name: string): Result<never> =>
+export const noSuchBaseline = ({ location, names }: BaselineStore, name: string): Result<never> =>
   fail({
     code: 'QUILT_BASELINE',
-    message: `there is no baseline ${name} in ${place}`,
+    message: `there is no baseline ${name} in ${location}`,
     hint: names.length > 0 ? suggestion(name, names) : `create it from the latest run with quilt-swarm baseline save ${name}`,
   });

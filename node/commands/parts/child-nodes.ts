@@ -17,7 +17,7 @@ export interface ChildNodesInit {
   /** Parent of the nodes' data folders. */
   readonly folder: string;
   /** `args` holds the command and its flags. */
-  readonly children: readonly { readonly name: string; readonly words: readonly string[] }[];
+  readonly children: readonly { readonly name: string; readonly args: readonly string[] }[];
 }
 
 export interface ChildNode {
@@ -34,11 +34,11 @@ export interface ChildNode {
 export interface ChildNodes {
   readonly nodes: readonly ChildNode[];
   /** Sends the ticket to the children. Until then they only load their code. */
-  invite(ticket: string): void;
+  sendTicket(ticket: string): void;
   /** Calls the listener with the node ID of each child whose process exits. */
   onExit(listener: (node: string) => void): void;
   /** Hard-links a blob from this data folder into the children's. If that fails, they fetch it like any other node. */
-  share(dataFolder: string, hash: string): void;
+  linkBlob(dataFolder: string, hash: string): void;
   /** Resolves when all children have exited. Waits `graceMs`, then requests an immediate exit, and finally kills them. */
   end(graceMs: number): Promise<void>;
 }
@@ -47,11 +47,11 @@ export interface ChildNodes {
 const LEAVE_MS_MAX = 7_000;
 const OUTPUT_FILE = 'output.log';
 
-function startChild(init: ChildNodesInit, name: string, words: readonly string[]): ChildProcess {
+function startChild(init: ChildNodesInit, name: string, args: readonly string[]): ChildProcess {
   const folder = join(init.folder, name);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const output = openSync(join(folder, OUTPUT_FILE), 'a', 0o600);
-  const child = spawn(process.execPath, [entryPaths().node, ...words, '--data', folder, '--with-parent'], {
+  const child = spawn(process.execPath, [entryPaths().node, ...args, '--data', folder, '--with-parent'], {
     stdio: ['pipe', output, output],
     // A ticket in the user's environment belongs to another swarm.
     env: childEnvironment({ QUILT_TICKET: '' }),
@@ -68,7 +68,7 @@ const exitOf = (child: ChildProcess): Promise<string> =>
   });
 
 export function startChildNodes(init: ChildNodesInit): ChildNodes {
-  const children = init.children.map(({ name, words }) => ({ name, child: startChild(init, name, words) }));
+  const children = init.children.map(({ name, args }) => ({ name, child: startChild(init, name, args) }));
   const isRunning = (child: ChildProcess): boolean => child.pid !== undefined && child.exitCode === null && child.signalCode === null;
   const POLL_MS = 20;
   const untilGone = async (limitMs: number): Promise<boolean> => {
@@ -88,7 +88,7 @@ export function startChildNodes(init: ChildNodesInit): ChildNodes {
       exited: exitOf(child),
       output: () => readFileSync(join(init.folder, name, OUTPUT_FILE), 'utf8'),
     })),
-    invite(ticket) {
+    sendTicket(ticket) {
       for (const { child } of children) child.stdin?.write(`${ticket}\n`);
     },
     onExit(listener) {
@@ -99,7 +99,7 @@ export function startChildNodes(init: ChildNodesInit): ChildNodes {
         });
       }
     },
-    share(dataFolder, hash) {
+    linkBlob(dataFolder, hash) {
       for (const { name } of children) {
         try {
           const own = blobsFolderOf(join(init.folder, name));

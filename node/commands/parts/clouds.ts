@@ -6,21 +6,21 @@ import { join, resolve } from 'node:path';
 import type { Cloud, CloudComponents, CloudType } from '../../../bootstrap/cloud.ts';
 import type { FleetComponents, FleetJournal } from '../../../bootstrap/fleet-record.ts';
 import type { LaunchRecord } from '../../../bootstrap/launch-journal.ts';
-import { joinJournals, LAUNCHES_FOLDER, type LaunchJournals } from '../../../bootstrap/launch-journals.ts';
-import { thisLauncher } from '../../../bootstrap/launcher.ts';
+import { combineJournals, LAUNCHES_FOLDER, type LaunchJournals } from '../../../bootstrap/launch-journals.ts';
+import { currentLauncher } from '../../../bootstrap/launcher.ts';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
-import { askLine } from '../../adapters/keyboard.ts';
+import { promptLine } from '../../adapters/keyboard.ts';
 import { useProxies } from '../../adapters/proxies.ts';
 import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { loadCloudType } from '../../runtime/cloud-registry.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
-import { createSlowClouds } from './slow-clouds.ts';
+import { createCloudWaitMessages } from './slow-clouds.ts';
 import { stateFolder } from './state-folder.ts';
 
 /** The launcher's environment, as stored in a launch record. */
-export type WhereLaunched = Pick<LaunchRecord, 'whereabouts' | 'account'>;
+export type LaunchEnvironment = Pick<LaunchRecord, 'whereabouts' | 'account'>;
 
 export interface OpenClouds {
   readonly fleet: FleetComponents;
@@ -31,11 +31,11 @@ export interface OpenClouds {
 export function openJournals(): LaunchJournals {
   const state = stateFolder();
   const folders = [...(state === null ? [] : [join(state, 'launches')]), resolve(LAUNCHES_FOLDER)];
-  return joinJournals(folders, ({ message, hint }) => err(hint === undefined ? message : `${message} (${hint})`));
+  return combineJournals(folders, ({ message, hint }) => err(hint === undefined ? message : `${message} (${hint})`));
 }
 
 const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
-const tellingWaits = createSlowClouds({ clock, say: err });
+const withWaitMessages = createCloudWaitMessages({ clock, print: err });
 
 export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -57,19 +57,19 @@ const components: CloudComponents = {
   wallNowMs,
   sleep,
   random: () => randomBytes(4).readUInt32LE() / 2 ** 32,
-  say: err,
-  askLine,
+  onProgress: err,
+  prompt: promptLine,
 };
 
 /** Sets up proxies. Must be called before any request to a provider. */
-export function reachVendors(): void {
+export function enableProviderProxies(): void {
   if (!useProxies(environmentVariable))
     err('a proxy is set in the environment, but this Node cannot use it, so providers are called directly (Node 24.14 supports it)');
 }
 
 /** A record may come from an untrusted folder, so it overrides only the provider's own inventory variables. */
-function knowing(type: CloudType, { whereabouts = {} }: WhereLaunched): CloudComponents {
-  const own = Object.keys(type.whereabouts?.(environmentVariable) ?? {});
+function componentsFor(type: CloudType, { whereabouts = {} }: LaunchEnvironment): CloudComponents {
+  const own = Object.keys(type.inventoryVariables?.(environmentVariable) ?? {});
   const environment = (name: string): string | undefined =>
     (own.includes(name) ? whereabouts[name] : undefined) ?? environmentVariable(name);
   return { ...components, environment };
@@ -79,7 +79,7 @@ const accountOf = ({ accountVariables = [] }: CloudType): Record<string, string>
   Object.fromEntries(accountVariables.map((name) => [name, environmentVariable(name) ?? '']));
 
 /** Another account would list no instances of the run, which would look as if the run had ended. */
-function otherAccount(type: CloudType, { account = {} }: WhereLaunched): readonly Problem[] {
+function checkAccountVariables(type: CloudType, { account = {} }: LaunchEnvironment): readonly Problem[] {
   const different = Object.entries(accountOf(type)).filter(([name, value]) => (account[name] ?? value) !== value);
   if (different.length === 0) return [];
   const then = different.map(([name]) => `${name}=${account[name]}`).join(' ');
@@ -94,21 +94,21 @@ function otherAccount(type: CloudType, { account = {} }: WhereLaunched): readonl
 }
 
 /** Reports the problems of all providers together. `where` comes from the launch record whose instances are being looked up. */
-export async function openClouds(names: readonly string[], where: WhereLaunched = {}): Promise<Result<OpenClouds>> {
-  reachVendors();
+export async function openClouds(names: readonly string[], where: LaunchEnvironment = {}): Promise<Result<OpenClouds>> {
+  enableProviderProxies();
   const types = new Map<string, CloudType>();
   const clouds = new Map<string, Cloud>();
   const problems: Problem[] = [];
   for (const name of new Set(names)) {
     const type = await loadCloudType(name);
-    const wrong = type.ok ? otherAccount(type.value, where) : [];
+    const wrong = type.ok ? checkAccountVariables(type.value, where) : [];
     problems.push(...wrong);
     if (wrong.length > 0) continue;
-    const cloud = type.ok ? await type.value.create(knowing(type.value, where)) : type;
+    const cloud = type.ok ? await type.value.create(componentsFor(type.value, where)) : type;
     if (!cloud.ok) problems.push(...cloud.problems);
     if (!cloud.ok || !type.ok) continue;
     types.set(name, type.value);
-    clouds.set(name, tellingWaits(name, cloud.value));
+    clouds.set(name, withWaitMessages(name, cloud.value));
   }
   if (problems.length > 0) return fail(...problems);
   const one = <T>(map: ReadonlyMap<string, T>, name: string): T => {
@@ -121,14 +121,14 @@ export async function openClouds(names: readonly string[], where: WhereLaunched 
     write: (record) =>
       journals.write({
         ...record,
-        launcher: thisLauncher(),
-        whereabouts: Object.assign({}, ...[...types.values()].map((type) => type.whereabouts?.(environmentVariable))),
+        launcher: currentLauncher(),
+        whereabouts: Object.assign({}, ...[...types.values()].map((type) => type.inventoryVariables?.(environmentVariable))),
         account: Object.assign({}, ...[...types.values()].map(accountOf)),
       }),
-    forget: journals.forget,
+    remove: journals.remove,
   };
   return ok({
-    fleet: { clouds, journal, sleep, wallNowMs, say: err },
+    fleet: { clouds, journal, sleep, wallNowMs, onProgress: err },
     typeOf: (name) => one(types, name),
     cloudOf: (name) => one(clouds, name),
   });

@@ -6,32 +6,32 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
-import { BLOCKS, createProfiler, type Profiler } from '../../report/compare-profile.ts';
+import { createProfiler, PROFILE_BLOCKS, type Profiler } from '../../report/compare-profile.ts';
 import type { ComparedRun } from '../../report/compare-runs.ts';
 import { requestsOf } from '../../report/request-rows.ts';
-import type { Watcher } from '../../report/run-fold.ts';
+import type { WindowWatcher } from '../../report/run-fold.ts';
 import { SUMMARY_VERSION, type Summary } from '../../report/summary-types.ts';
 import { loadEndpointTypes } from '../../runtime/registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { noSuchBaseline, type Shelf } from './baseline-shelf.ts';
+import { type BaselineStore, noSuchBaseline } from './baseline-shelf.ts';
 import { type OpenFlags, openRun } from './open-run.ts';
 import { isStoreAddress } from './stored-report.ts';
 import { hasSameMeasurements } from './stored-verdict.ts';
-import { damageOf } from './summary-shape.ts';
+import { findInvalidSummaryField } from './summary-shape.ts';
 
 export const LATEST_RUN = join('runs', 'latest');
 
 /** Required fields. A summary without them was written or truncated by hand. */
-const PARTS = ['run', 'verdict', 'thresholds', 'load', 'categories', 'errors'] as const;
+const REQUIRED_FIELDS = ['run', 'verdict', 'thresholds', 'load', 'categories', 'errors'] as const;
 
-const profileShape = z.record(
+const profileSchema = z.record(
   z.string(),
   z.object({
     value: z.number(),
     below: z.number(),
     above: z.number(),
-    pulls: z.array(z.number()).length(BLOCKS),
-    curve: z.array(z.number().nullable()).length(BLOCKS),
+    pulls: z.array(z.number()).length(PROFILE_BLOCKS),
+    curve: z.array(z.number().nullable()).length(PROFILE_BLOCKS),
   }),
 );
 
@@ -44,7 +44,7 @@ export function parseRun(bytes: Uint8Array, label: string): Result<ComparedRun> 
     return fail({ code: 'QUILT_BAD_SUMMARY', message: `${label} is not JSON` });
   }
   const { profile, ...summary } = read ?? {};
-  const isWhole = PARTS.every((part) => typeof summary[part] === 'object' && summary[part] !== null);
+  const isWhole = REQUIRED_FIELDS.every((part) => typeof summary[part] === 'object' && summary[part] !== null);
   if (summary.summaryVersion !== SUMMARY_VERSION || !isWhole) {
     return fail({
       code: 'QUILT_BAD_SUMMARY',
@@ -52,10 +52,10 @@ export function parseRun(bytes: Uint8Array, label: string): Result<ComparedRun> 
       hint: 'create one from a run folder with quilt-swarm report --json',
     });
   }
-  const damage = damageOf(summary);
+  const damage = findInvalidSummaryField(summary);
   if (damage !== null)
     return fail({ code: 'QUILT_BAD_SUMMARY', message: `${label} is corrupt at ${damage}`, hint: 'regenerate it from its run folder' });
-  return ok({ label, summary: summary as Summary, profile: profileShape.safeParse(profile).data ?? null });
+  return ok({ label, summary: summary as Summary, profile: profileSchema.safeParse(profile).data ?? null });
 }
 
 /**
@@ -72,7 +72,7 @@ export function baselineText({ summary, profile }: ComparedRun): string {
 
 async function fromWindows(where: string, flags: OpenFlags): Promise<Result<ComparedRun>> {
   const types = [...(await loadEndpointTypes()).values()];
-  const watcher: Watcher<Profiler['state']> = {
+  const watcher: WindowWatcher<Profiler['state']> = {
     name: 'profile for comparisons',
     watch(kept) {
       const { state, add } = createProfiler(types, kept);
@@ -111,7 +111,7 @@ export async function readRun(where: string, flags: OpenFlags): Promise<Result<C
   return ok({ ...rebuilt.value, summary: requests === undefined ? summary : { requests, ...summary } });
 }
 
-export async function readBaseline(shelf: Shelf, name: string): Promise<Result<ComparedRun>> {
-  const bytes = shelf.names.includes(name) ? await shelf.read(name) : noSuchBaseline(shelf, name);
+export async function readBaseline(baselines: BaselineStore, name: string): Promise<Result<ComparedRun>> {
+  const bytes = baselines.names.includes(name) ? await baselines.read(name) : noSuchBaseline(baselines, name);
   return bytes.ok ? parseRun(bytes.value, `baseline ${name}`) : bytes;
 }

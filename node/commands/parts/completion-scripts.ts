@@ -5,52 +5,53 @@ import { type Argument, type Command, Help, type Option } from 'commander';
 import { PathArgument } from './path-argument.ts';
 
 /** The completions for one position: nothing, paths, or a list of words. */
-type Offer = 'nothing' | 'file' | 'folder' | readonly string[];
+type Completion = 'nothing' | 'file' | 'folder' | readonly string[];
 
-function offerOf({ flags, argChoices }: Option): Offer {
+function completionOf({ flags, argChoices }: Option): Completion {
   const placeholder = /[<[](file|folder)[\]>]/.exec(flags)?.[1];
   return argChoices ?? (placeholder as 'file' | 'folder' | undefined) ?? 'nothing';
 }
 
-const offerOfArgument = (argument: Argument): Offer => argument.argChoices ?? (argument instanceof PathArgument ? 'file' : 'nothing');
+const completionOfArgument = (argument: Argument): Completion =>
+  argument.argChoices ?? (argument instanceof PathArgument ? 'file' : 'nothing');
 
 interface Flag {
   /** Including dashes, with the short name first. */
   readonly names: readonly string[];
   readonly about: string;
   /** Null if the flag takes no value or an optional one, so the next word may be an argument. */
-  readonly value: Offer | null;
+  readonly value: Completion | null;
 }
 
-interface Verb {
+interface CommandSpec {
   readonly name: string;
   readonly about: string;
   readonly flags: readonly Flag[];
-  readonly arguments: Offer;
+  readonly arguments: Completion;
 }
 
-const verbOf = (command: Command): Verb => ({
+const specOf = (command: Command): CommandSpec => ({
   name: command.name(),
   about: command.description(),
   flags: new Help().visibleOptions(command).map((option) => ({
     names: [option.short, option.long].filter((name) => name !== undefined),
     about: option.description,
-    value: option.required ? offerOf(option) : null,
+    value: option.required ? completionOf(option) : null,
   })),
   // One completion for all positions. In commands with several arguments, the later ones or all of them are paths.
-  arguments: command.registeredArguments.map(offerOfArgument).find((offer) => offer !== 'nothing') ?? 'nothing',
+  arguments: command.registeredArguments.map(completionOfArgument).find((completion) => completion !== 'nothing') ?? 'nothing',
 });
 
 const quoted = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`;
 
 /** Returns the cases for completing a flag's value, with one line for all flags that complete alike. */
-function bashCases(verbs: readonly Verb[]): string[] {
+function bashCases(commandSpecs: readonly CommandSpec[]): string[] {
   const places = new Map<string, string[]>();
-  const add = (place: string, offer: Offer): void => {
-    const action = typeof offer === 'string' ? offer : `words='${offer.join(' ')}'`;
+  const add = (place: string, completion: Completion): void => {
+    const action = typeof completion === 'string' ? completion : `words='${completion.join(' ')}'`;
     places.set(action, [...(places.get(action) ?? []), place]);
   };
-  for (const { name, flags } of verbs)
+  for (const { name, flags } of commandSpecs)
     for (const { names, value } of flags) if (value !== null) for (const each of names) add(`'${name} ${each}'`, value);
   const actions: Readonly<Record<string, string>> = {
     file: 'return',
@@ -60,10 +61,10 @@ function bashCases(verbs: readonly Verb[]): string[] {
   return [...places].map(([action, at]) => `    ${at.join('|')}) ${actions[action] ?? action} ;;`);
 }
 
-function bash(verbs: readonly Verb[]): string {
-  const ofVerbs = verbs.map(({ name, flags, arguments: offer }) => {
+function bash(commandSpecs: readonly CommandSpec[]): string {
+  const commandCases = commandSpecs.map(({ name, flags, arguments: completion }) => {
     const words = flags.flatMap(({ names }) => names).join(' ');
-    const argument = typeof offer === 'string' ? (offer === 'nothing' ? ':' : 'return') : `words='${offer.join(' ')}'`;
+    const argument = typeof completion === 'string' ? (completion === 'nothing' ? ':' : 'return') : `words='${completion.join(' ')}'`;
     return `    ${quoted(`${name} `)}*) case $cur in -*) words='${words}' ;; *) ${argument} ;; esac ;;`;
   });
   // `return` falls back to the shell's file completion, and every other path disables it. Bash splits `--flag=value`
@@ -73,10 +74,10 @@ _quilt_swarm() {
   local cur=\${COMP_WORDS[COMP_CWORD]} prev=\${COMP_WORDS[COMP_CWORD - 1]} words=
   if [[ $cur == = ]]; then cur=; elif [[ $prev == = ]]; then prev=\${COMP_WORDS[COMP_CWORD - 2]}; fi
   if ((COMP_CWORD == 1)); then
-    words='${verbs.map(({ name }) => name).join(' ')} --help --version'
+    words='${commandSpecs.map(({ name }) => name).join(' ')} --help --version'
   else
     case "\${COMP_WORDS[1]} $prev" in
-${[...bashCases(verbs), ...ofVerbs].map((line) => `  ${line}`).join('\n')}
+${[...bashCases(commandSpecs), ...commandCases].map((line) => `  ${line}`).join('\n')}
     esac
   fi
   compopt +o default 2>/dev/null
@@ -88,13 +89,13 @@ complete -o default -F _quilt_swarm quilt-swarm
 
 const zshText = (text: string): string => text.replace(/[[\]:\\]/g, String.raw`\$&`);
 
-function zshAction(offer: Offer): string {
-  if (typeof offer !== 'string') return `(${offer.join(' ')})`;
-  return { nothing: ' ', file: '_files', folder: '_files -/' }[offer];
+function zshAction(completion: Completion): string {
+  if (typeof completion !== 'string') return `(${completion.join(' ')})`;
+  return { nothing: ' ', file: '_files', folder: '_files -/' }[completion];
 }
 
-function zsh(verbs: readonly Verb[]): string {
-  const cases = verbs.map(({ name, flags, arguments: offer }) => {
+function zsh(commandSpecs: readonly CommandSpec[]): string {
+  const cases = commandSpecs.map(({ name, flags, arguments: completion }) => {
     const specs = flags.flatMap(({ names, about, value }) =>
       names.map((each) => {
         const takesValue = value === null ? '' : `:value:${zshAction(value)}`;
@@ -103,13 +104,13 @@ function zsh(verbs: readonly Verb[]): string {
         return quoted(`${start}[${zshText(about)}]${takesValue}`);
       }),
     );
-    return `    ${name}) _arguments ${[...specs, quoted(`*:argument:${zshAction(offer)}`)].join(' ')} ;;`;
+    return `    ${name}) _arguments ${[...specs, quoted(`*:argument:${zshAction(completion)}`)].join(' ')} ;;`;
   });
   return `#compdef quilt-swarm
 # zsh completion of quilt-swarm, made by: quilt-swarm completion zsh
 _quilt_swarm() {
   if ((CURRENT == 2)); then
-    local -a verbs=(${verbs.map(({ name, about }) => quoted(`${name}:${zshText(about)}`)).join(' ')})
+    local -a verbs=(${commandSpecs.map(({ name, about }) => quoted(`${name}:${zshText(about)}`)).join(' ')})
     _describe verb verbs
     return
   fi
@@ -125,16 +126,17 @@ if [[ $funcstack[1] == _quilt-swarm ]]; then _quilt_swarm "$@"; else compdef _qu
 `;
 }
 
-function fishValue(value: Offer | null): string {
+function fishValue(value: Completion | null): string {
   if (value === null) return '';
   if (typeof value !== 'string') return ` -x -a ${quoted(value.join(' '))}`;
   return { nothing: ' -x', file: ' -r -F', folder: " -x -a '(__fish_complete_directories)'" }[value];
 }
 
-function fish(verbs: readonly Verb[]): string {
-  const lines = verbs.flatMap(({ name, about, flags, arguments: offer }) => {
+function fish(commandSpecs: readonly CommandSpec[]): string {
+  const lines = commandSpecs.flatMap(({ name, about, flags, arguments: completion }) => {
     const within = `complete -c quilt-swarm -n '__fish_seen_subcommand_from ${name}'`;
-    const argument = offer === 'nothing' ? [] : [`${within}${typeof offer === 'string' ? ' -F' : ` -a ${quoted(offer.join(' '))}`}`];
+    const argument =
+      completion === 'nothing' ? [] : [`${within}${typeof completion === 'string' ? ' -F' : ` -a ${quoted(completion.join(' '))}`}`];
     return [
       `complete -c quilt-swarm -n __fish_use_subcommand -a ${name} -d ${quoted(about)}`,
       ...flags.map(({ names, about: flagAbout, value }) => {
@@ -151,9 +153,9 @@ const scripts = { bash, zsh, fish } as const;
 export type Shell = keyof typeof scripts;
 
 const from =
-  (write: (verbs: readonly Verb[]) => string) =>
+  (write: (commandSpecs: readonly CommandSpec[]) => string) =>
   (commands: readonly Command[]): string =>
-    write(commands.map(verbOf));
+    write(commands.map(specOf));
 
 /** Script generators by shell. */
 export const completionScripts: Readonly<Record<Shell, (commands: readonly Command[]) => string>> = {

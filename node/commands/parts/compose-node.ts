@@ -22,9 +22,9 @@ import { type ControlServer, serveControl, socketPathOf } from '../../runtime/co
 import { startWorkersEarly } from '../../runtime/early-workers.ts';
 import type { ReadScenario } from '../../runtime/load-run.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
-import type { ArtifactsChoice } from '../../runtime/node-artifacts.ts';
+import type { ArtifactsOptions } from '../../runtime/node-artifacts.ts';
 import type { NodeExit, NodeProcess, NodeProcessInit } from '../../runtime/node-contract.ts';
-import type { OutputsChoice } from '../../runtime/node-outputs.ts';
+import type { OutputsOptions } from '../../runtime/node-outputs.ts';
 import { endpointTypeNames } from '../../runtime/registry.ts';
 import { openRunFolder } from '../../runtime/run-folder.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
@@ -33,7 +33,7 @@ import { createWorkerSpawner } from '../../runtime/worker-process.ts';
 import { createMachineMeter } from '../../scout/meters/load-machine.ts';
 import { createEntryCodec } from '../../wire/entry-codec.ts';
 import { createMessageCodec } from '../../wire/message-codec.ts';
-import { isSignedOrder } from '../../wire/order-codec.ts';
+import { isSignedCommand } from '../../wire/order-codec.ts';
 import { entryPaths } from './entries.ts';
 import { openNodeStore, tryInFolder } from './node-store.ts';
 import { summaryText } from './run-report.ts';
@@ -82,8 +82,8 @@ export interface ComposeInit {
   readonly version: string;
   /** Folder of the simulator builds. */
   readonly extrasFolder?: string | null | undefined;
-  readonly artifacts?: ArtifactsChoice;
-  readonly outputs?: OutputsChoice | undefined;
+  readonly artifacts?: ArtifactsOptions;
+  readonly outputs?: OutputsOptions | undefined;
   /** For a scout: its host meters and its fault executor. */
   readonly host?: Required<Pick<NodeProcessInit, 'ownSeries' | 'scout'>>;
 }
@@ -194,7 +194,7 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     randomSeed: randomBytes(4).readUInt32LE(),
     incarnation: nextIncarnation(dataFolder),
     seal: (draft) => entryCodec.seal(draft, (hash) => self.sign(hash)),
-    verifyOrder: (order) => isSignedOrder(swarm.swarmId, order, (bytes, signature) => verifyByKey(swarm.operatorKey, bytes, signature)),
+    verifyCommand: (order) => isSignedCommand(swarm.swarmId, order, (bytes, signature) => verifyByKey(swarm.operatorKey, bytes, signature)),
   };
   const node = startNode({
     swarmId: swarm.swarmId,
@@ -230,10 +230,10 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
   return ok({ node, addresses: () => mesh.value.addresses(), seedState: () => mesh.value.seedState(), exited });
 }
 
-function timesOf(init: ComposeInit): Pick<NodeConfig, 'timing' | 'aloneMsMax'> {
+function timesOf(init: ComposeInit): Pick<NodeConfig, 'timing' | 'isolatedMsMax'> {
   const timing = { ...timingFor(init), formMsMax: init.formMsMax };
   if (init.isPatient !== true) return { timing };
-  return { timing, aloneMsMax: ALONE_MS_MAX + Math.max(0, timing.coordinatorTimeoutMs - COORDINATOR_TIMEOUT_MS.default) };
+  return { timing, isolatedMsMax: ALONE_MS_MAX + Math.max(0, timing.coordinatorTimeoutMs - COORDINATOR_TIMEOUT_MS.default) };
 }
 
 function ownSeriesOf({ price, role }: ComposeInit): NodeProcessInit['ownSeries'] {
@@ -244,8 +244,8 @@ function ownSeriesOf({ price, role }: ComposeInit): NodeProcessInit['ownSeries']
   return (durationMs) => meters.flatMap((meter) => meter(durationMs));
 }
 
-const RELAY_LOOK_MS = 100;
-const RELAY_LOOKS_MAX = 150;
+const RELAY_POLL_MS = 100;
+const RELAY_POLLS_MAX = 150;
 
 /**
  * Waits for a relay slot, because the hello carries the addresses. Without one after 15 s the node can still dial out,
@@ -253,10 +253,10 @@ const RELAY_LOOKS_MAX = 150;
  */
 async function relayedAddresses(mesh: Mesh): Promise<readonly string[]> {
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
-  for (let looks = 0; looks < RELAY_LOOKS_MAX; looks++) {
+  for (let polls = 0; polls < RELAY_POLLS_MAX; polls++) {
     const relayed = mesh.addresses().filter((address) => isRelayedAddress(address));
     if (relayed.length > 0) return relayed;
-    await wait(clock, RELAY_LOOK_MS);
+    await wait(clock, RELAY_POLL_MS);
   }
   return [];
 }

@@ -10,10 +10,13 @@ import { type ComposedNode, type ComposeInit, composeNode } from './compose-node
 import { makeSwarm, makeTicket, type SwarmSecrets, saveOperatorKey } from './operator.ts';
 import { programVersion } from './program-version.ts';
 
-type Places = Pick<ComposeInit, 'dataFolder' | 'runFolder' | 'listen' | 'announce'>;
-type Extent = Pick<ComposeInit, 'expectNodes' | 'witnesses' | 'formMsMax' | 'isLedBySeed' | 'minNodes' | 'coordinatorTimeoutMs'>;
+type SeedLocations = Pick<ComposeInit, 'dataFolder' | 'runFolder' | 'listen' | 'announce'>;
+type SwarmSize = Pick<ComposeInit, 'expectNodes' | 'witnesses' | 'formMsMax' | 'isLedBySeed' | 'minNodes' | 'coordinatorTimeoutMs'>;
 
-export interface SeedInit extends Places, Extent, Pick<ComposeInit, 'extrasFolder' | 'artifacts' | 'outputs' | 'isPatient' | 'isVoter'> {
+export interface SeedInit
+  extends SeedLocations,
+    SwarmSize,
+    Pick<ComposeInit, 'extrasFolder' | 'artifacts' | 'outputs' | 'isPatient' | 'isVoter'> {
   readonly swarm: SwarmSecrets;
   /** Folder for the operator's key, where `stop`, `scale` and the console look for it. */
   readonly folder: string;
@@ -49,8 +52,8 @@ export async function composeSeed(init: SeedInit): Promise<Result<Seed>> {
   const { expectNodes, witnesses, formMsMax: joinWithinMs, isLedBySeed = false, minNodes, coordinatorTimeoutMs } = node;
   const seeds = committee ?? composed.value.addresses();
   const founder = committee === undefined ? undefined : composed.value.node.self;
-  const extent = { expectNodes, witnesses, isLedBySeed, minNodes, coordinatorTimeoutMs };
-  const ticket = makeTicket(swarm, { seeds, founder, ...extent, joinWithinMs, validMs: ticketMs, program: version });
+  const size = { expectNodes, witnesses, isLedBySeed, minNodes, coordinatorTimeoutMs };
+  const ticket = makeTicket(swarm, { seeds, founder, ...size, joinWithinMs, validMs: ticketMs, program: version });
   if (!ticket.ok) {
     composed.value.node.signal('now');
     await composed.value.exited;

@@ -20,7 +20,7 @@ export interface ConsoleFlags {
 
 const ANY_PORT: ListenAddress = { host: '127.0.0.1', port: 0 };
 
-const PLACE = /^(.+:)?\d{1,5}$/;
+const LISTEN_ADDRESS = /^(.+:)?\d{1,5}$/;
 
 export const consoleOptions = (): Option[] => [
   new Option('--console [host:port]', 'serve the web console and print its URL (default: a free port on localhost)').argParser(
@@ -38,8 +38,8 @@ export const consoleOptions = (): Option[] => [
 ];
 
 /** The address is optional, so Commander would take a following scenario or ticket for it. This inserts the default. */
-export const consoleWords = (argv: readonly string[]): string[] =>
-  argv.flatMap((word, index) => (word === '--console' && !PLACE.test(argv[index + 1] ?? '') ? ['--console=127.0.0.1:0'] : [word]));
+export const withConsoleDefault = (argv: readonly string[]): string[] =>
+  argv.flatMap((word, index) => (word === '--console' && !LISTEN_ADDRESS.test(argv[index + 1] ?? '') ? ['--console=127.0.0.1:0'] : [word]));
 
 export const listenFlags = (flags: ConsoleFlags) => ({
   listen: typeof flags.console === 'object' ? flags.console : ANY_PORT,
@@ -51,9 +51,9 @@ export const listenFlags = (flags: ConsoleFlags) => ({
 /** Validates the console flags before anything starts. */
 export function consoleProblems(flags: ConsoleFlags): readonly Problem[] {
   if (flags.console === undefined) {
-    const [lonely] = Object.keys(flags).filter((name) => /^console./.test(name));
-    if (lonely === undefined) return [];
-    const flag = `--${lonely.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+    const [orphaned] = Object.keys(flags).filter((name) => /^console./.test(name));
+    if (orphaned === undefined) return [];
+    const flag = `--${orphaned.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
     return [{ code: 'QUILT_CONSOLE_FLAG', message: `${flag} requires --console`, hint: 'add --console' }];
   }
   const tls = tlsOf(listenFlags(flags), '--console-');
@@ -65,7 +65,7 @@ export interface NodeConsoleInit {
   readonly folder: string;
   /** Whether the folder has the operator's key. */
   readonly canSteer: boolean;
-  readonly say: (text: string) => void;
+  readonly print: (text: string) => void;
 }
 
 /** Starts the console if the flags ask for one, and returns a function that closes it. The console's layer implements this. */

@@ -5,29 +5,29 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import type { Done, OrderRequest, StartedView } from '../../../tools/console/protocol.ts';
+import type { ActionResponse, CommandRequest, StartedProcessView } from '../../../tools/console/protocol.ts';
 import { createConsole } from '../../../tools/console/server/app.ts';
 import type { Catapult } from '../../../tools/console/server/catapult.ts';
 import { createLiveFeed, type FeedSource, type LiveFeed } from '../../../tools/console/server/live-feed.ts';
-import { createSessions, type Role } from '../../../tools/console/server/sessions.ts';
+import { type ConsoleRole, createSessions } from '../../../tools/console/server/sessions.ts';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { childEnvironment } from '../../adapters/environment.ts';
-import { keptText } from '../../adapters/kept-text.ts';
+import { createPersistedText } from '../../adapters/kept-text.ts';
 import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { words } from '../../base/shell-words.ts';
-import { breakWords } from '../../plan/fault-words.ts';
-import type { RunReport, TimelineAnswer } from '../../runtime/collector.ts';
+import { shellJoin } from '../../base/shell-words.ts';
+import { breakArgv } from '../../plan/fault-words.ts';
+import type { RunReport, TimelineResponse } from '../../runtime/collector.ts';
 import { loadFaultTypes } from '../../runtime/fault-registry.ts';
 import type { LogTail, StatusView } from '../../runtime/node-status.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
-import { askFor, type ControlTarget } from './control-client.ts';
+import { type ControlTarget, queryNode } from './control-client.ts';
 import { entryPaths } from './entries.ts';
-import { breakOrder, healOrder, makeOrderId } from './fault-orders.ts';
-import { giveOrder, runIdOf, unknownGroup } from './give-order.ts';
+import { buildBreakCommand, buildHealCommand, makeCommandId } from './fault-orders.ts';
+import { runIdOf, sendOperatorCommandTo, unknownGroup } from './give-order.ts';
 import { programVersion } from './program-version.ts';
 import { reportOf, timelineOf } from './run-results.ts';
-import { readStarted } from './started.ts';
+import { readStartRecord } from './started.ts';
 
 export interface ConsoleOptions {
   readonly host: string;
@@ -51,7 +51,7 @@ export interface ConsoleOptions {
 }
 
 /** A node that serves the console uses its terminal's keys for other functions. */
-const ANOTHER_CONSOLE = 'For a new link, start a separate console: quilt-swarm console with the run folder or the ticket.';
+const NEW_LINK_HINT = 'For a new link, start a separate console: quilt-swarm console with the run folder or the ticket.';
 
 export interface RunningConsole {
   /** Returns a single-use link with operator access. */
@@ -59,7 +59,7 @@ export interface RunningConsole {
   /** Returns a reusable, read-only link. */
   shareLink(): string;
   /** Returns an API token for the Authorization: Bearer header. */
-  token(role: Role): string;
+  token(role: ConsoleRole): string;
   /** Switches to watching another run. */
   restart(): void;
   /** Sends the final state to all viewers. */
@@ -90,33 +90,33 @@ function pageFolder(): string {
 const sourceOf = (target: ControlTarget): FeedSource => ({
   id: target.folder ?? 'a ticket',
   folder: target.folder,
-  isFar: target.folder === null,
-  isOneMachine: target.folder !== null && readStarted(target.folder)?.verb === 'run',
-  status: () => askFor<StatusView>(target, { ask: 'status' }),
+  isRemote: target.folder === null,
+  isOneMachine: target.folder !== null && readStartRecord(target.folder)?.verb === 'run',
+  status: () => queryNode<StatusView>(target, { ask: 'status' }),
   timeline: async (fromMs) => {
-    const asked = await askFor<TimelineAnswer>(target, fromMs === undefined ? { ask: 'timeline' } : { ask: 'timeline', fromMs });
-    if (asked.ok || fromMs !== undefined || target.folder === null) return asked;
+    const response = await queryNode<TimelineResponse>(target, fromMs === undefined ? { ask: 'timeline' } : { ask: 'timeline', fromMs });
+    if (response.ok || fromMs !== undefined || target.folder === null) return response;
     const stored = await timelineOf(target.folder);
-    return stored.ok ? stored : asked;
+    return stored.ok ? stored : response;
   },
   report: async () => {
-    const asked = await askFor<RunReport>(target, { ask: 'report' });
-    const stored = asked.ok || target.folder === null ? null : await reportOf(target.folder);
-    return stored === null ? asked : ok(stored);
+    const response = await queryNode<RunReport>(target, { ask: 'report' });
+    const stored = response.ok || target.folder === null ? null : await reportOf(target.folder);
+    return stored === null ? response : ok(stored);
   },
-  log: (node) => askFor<LogTail>(target, { ask: 'log', node }),
+  log: (node) => queryNode<LogTail>(target, { ask: 'log', node }),
 });
 
 /** Falls back to the last cached data when the swarm is gone. */
-const orKnown = (from: FeedSource, { known }: Pick<LiveFeed, 'known'>): FeedSource => ({
+const withCachedFallback = (from: FeedSource, { known }: Pick<LiveFeed, 'known'>): FeedSource => ({
   ...from,
   async timeline(fromMs) {
-    const asked = await from.timeline(fromMs);
-    return asked.ok || known.timeline === null ? asked : ok(known.timeline);
+    const response = await from.timeline(fromMs);
+    return response.ok || known.timeline === null ? response : ok(known.timeline);
   },
   async report() {
-    const asked = await from.report();
-    return asked.ok || known.report === null ? asked : ok(known.report);
+    const response = await from.report();
+    return response.ok || known.report === null ? response : ok(known.report);
   },
 });
 
@@ -127,18 +127,18 @@ export async function startConsole(options: ConsoleOptions): Promise<Result<Runn
   const keeper =
     sessionsPath === null
       ? {}
-      : { keeper: keptText(sessionsPath, (why) => err(`users will have to log in again after a restart: ${why}`)) };
+      : { keeper: createPersistedText(sessionsPath, (why) => err(`users will have to log in again after a restart: ${why}`)) };
   const sessions = createSessions({ wallNowMs, ...keeper });
-  if (options.forget === true) sessions.forget();
+  if (options.forget === true) sessions.revokeAll();
   const source = (): FeedSource | null => {
     const target = options.target();
     return target === null ? null : sourceOf(target);
   };
   const kept = (): FeedSource | null => {
     const from = source();
-    return from === null ? null : orKnown(from, feed);
+    return from === null ? null : withCachedFallback(from, feed);
   };
-  const started = (): StartedView | null => options.catapult?.started() ?? null;
+  const started = (): StartedProcessView | null => options.catapult?.started() ?? null;
   const waiting = (): string => {
     const view = started();
     if (view?.isRunning === true) return view.verb === 'launch' ? 'instances are being launched' : 'the swarm is forming';
@@ -157,13 +157,13 @@ export async function startConsole(options: ConsoleOptions): Promise<Result<Runn
     mode: () => (catapult === null ? 'watch' : 'catapult'),
     swarmId: () => feed.known.swarmId,
     after: clock.after,
-    order: (request) => orderOf(options, request),
+    order: (request) => executeCommand(options, request),
     wallNowMs,
     source: kept,
     catapult,
     onStarted: () => feed.restart(),
-    nextLink: options.nextLink ?? ANOTHER_CONSOLE,
-    watchedWords: () => (catapult === null ? placeOf(options) : []),
+    newLinkHint: options.nextLink ?? NEW_LINK_HINT,
+    watchedArgs: () => (catapult === null ? runArguments(options) : []),
   });
   try {
     await app.listen({ host: options.host, port: options.port });
@@ -190,20 +190,20 @@ export async function startConsole(options: ConsoleOptions): Promise<Result<Runn
 }
 
 /** Lead time, so that every node receives a scale command before it takes effect. */
-const AHEAD_MS = 1500;
+const SCALE_LEAD_MS = 1500;
 
-async function orderOf({ where, keyPath, catapult }: ConsoleOptions, request: OrderRequest): Promise<Result<Done>> {
-  if (request.order === 'interrupt') return ended(catapult) ?? fail(NOTHING_STARTED);
-  const place = where();
-  const faultId = makeOrderId();
+async function executeCommand({ where, keyPath, catapult }: ConsoleOptions, request: CommandRequest): Promise<Result<ActionResponse>> {
+  if (request.order === 'interrupt') return interruptStarted(catapult) ?? fail(NOTHING_STARTED);
+  const location = where();
+  const faultId = makeCommandId();
   const types = request.order === 'break' ? await loadFaultTypes() : new Map();
-  const given = await giveOrder(place ?? undefined, keyPath, (status) => {
+  const given = await sendOperatorCommandTo(location ?? undefined, keyPath, (status) => {
     const runId = runIdOf(status);
     if (!runId.ok) return runId;
     if (request.runId !== undefined && request.runId !== runId.value) return fail(anotherRun(request.runId, runId.value));
     if (request.order === 'stop') return ok({ order: 'stop', runId: runId.value, mode: request.mode, reason: 'from the console' });
-    if (request.order === 'break') return breakOrder(status, faultId, request, types);
-    if (request.order === 'heal') return healOrder(status, faultId, request.fault ?? null);
+    if (request.order === 'break') return buildBreakCommand(status, faultId, request, types);
+    if (request.order === 'heal') return buildHealCommand(status, faultId, request.fault ?? null);
     if (status.sinceT0Ms === null || status.phase !== 'running')
       return fail({
         code: 'QUILT_NOT_RUNNING',
@@ -212,20 +212,20 @@ async function orderOf({ where, keyPath, catapult }: ConsoleOptions, request: Or
       });
     const unknown = unknownGroup(status, request.group);
     if (unknown !== null) return fail(unknown);
-    const scale = { group: request.group, factor: request.factor, atMs: Math.max(0, status.sinceT0Ms) + AHEAD_MS };
+    const scale = { group: request.group, factor: request.factor, atMs: Math.max(0, status.sinceT0Ms) + SCALE_LEAD_MS };
     return ok({ order: 'scale', runId: runId.value, scale });
   });
   // While instances are being launched there is no run to stop, so interrupt the launcher.
   const isUnnamed = request.order === 'stop' && request.runId === undefined && catapult?.started()?.isOfOthers !== true;
-  if (!given.ok) return (isUnnamed ? ended(catapult) : null) ?? given;
-  const named = placeOf({ where });
+  if (!given.ok) return (isUnnamed ? interruptStarted(catapult) : null) ?? given;
+  const named = runArguments({ where });
   const run = named.flatMap((word) => ['--run', word]);
-  if (request.order === 'break') return ok({ command: words(...breakWords(request), ...run), faultId });
+  if (request.order === 'break') return ok({ command: shellJoin(...breakArgv(request), ...run), faultId });
   if (request.order === 'heal')
-    return ok({ command: words('quilt-swarm', 'heal', ...(request.fault === undefined ? [] : [request.fault]), ...run) });
+    return ok({ command: shellJoin('quilt-swarm', 'heal', ...(request.fault === undefined ? [] : [request.fault]), ...run) });
   if (request.order === 'stop')
-    return ok({ command: words('quilt-swarm', 'stop', ...named, ...(request.mode === 'now' ? ['--now'] : [])) });
-  return ok({ command: words('quilt-swarm', 'scale', request.group, String(request.factor), ...named) });
+    return ok({ command: shellJoin('quilt-swarm', 'stop', ...named, ...(request.mode === 'now' ? ['--now'] : [])) });
+  return ok({ command: shellJoin('quilt-swarm', 'scale', request.group, String(request.factor), ...named) });
 }
 
 const NOTHING_STARTED: Problem = {
@@ -242,15 +242,15 @@ const anotherRun = (meant: string, watched: string): Problem => ({
 });
 
 /** Interrupts the process that the console started. Returns null if none is running. */
-function ended(catapult: Catapult | null): Result<{ command: string }> | null {
+function interruptStarted(catapult: Catapult | null): Result<{ command: string }> | null {
   const done = catapult?.interrupt() ?? null;
   return done === null ? null : ok(done);
 }
 
 /** Returns the watched run as a command argument. A ticket is a secret, so a placeholder replaces it. */
-function placeOf({ where }: Pick<ConsoleOptions, 'where'>): readonly string[] {
-  const place = where();
-  if (place === null) return [];
-  const near = relative(process.cwd(), place);
-  return [place.startsWith('quilt') ? 'TICKET' : near.startsWith('..') || near === '' ? place : near];
+function runArguments({ where }: Pick<ConsoleOptions, 'where'>): readonly string[] {
+  const location = where();
+  if (location === null) return [];
+  const near = relative(process.cwd(), location);
+  return [location.startsWith('quilt') ? 'TICKET' : near.startsWith('..') || near === '' ? location : near];
 }

@@ -7,14 +7,14 @@ import { join } from 'node:path';
 import { isLikeTicket } from '../../../bootstrap/ticket.ts';
 import { makeIdentity } from '../../adapters/identity.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { askControl, type ControlAnswer, type ControlRequest, socketPathOf } from '../../runtime/control.ts';
+import { type ControlRequest, type ControlResponse, sendControlRequest, socketPathOf } from '../../runtime/control.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { ticketIn } from './ticket-in.ts';
+import { readTicketArgument } from './ticket-in.ts';
 
 export interface ControlTarget {
   /** Folder with the operator's key and the summary, or null for a ticket. */
   readonly folder: string | null;
-  ask(request: ControlRequest): Promise<Result<ControlAnswer>>;
+  request(request: ControlRequest): Promise<Result<ControlResponse>>;
   close(): Promise<void>;
 }
 
@@ -37,7 +37,7 @@ function socketsIn(folder: string): string[] {
   return [folder, ...nodes.map((node) => join(nodesFolder, node))].map(socketPathOf).filter((path) => existsSync(path));
 }
 
-const overProblem = (folder: string): Problem => ({
+const runOverProblem = (folder: string): Problem => ({
   code: 'QUILT_RUN_OVER',
   message: `no node of ${folder} is running`,
   hint: existsSync(join(folder, RUN_FILES.summary))
@@ -49,21 +49,21 @@ const overProblem = (folder: string): Problem => ({
 export function localTarget(folder: string): ControlTarget {
   return {
     folder,
-    async ask(request) {
+    async request(request) {
       for (const path of socketsIn(folder)) {
-        const answer = await askControl(path, request);
-        if (answer.ok) return answer;
+        const response = await sendControlRequest(path, request);
+        if (response.ok) return response;
       }
-      return fail(overProblem(folder));
+      return fail(runOverProblem(folder));
     },
     close: async () => {},
   };
 }
 
-const refuseAll = { gossip: () => {}, message: () => {}, peerUp: () => {}, peerDown: () => {} };
+const ignoreAll = { gossip: () => {}, message: () => {}, peerUp: () => {}, peerDown: () => {} };
 
 async function meshTarget(text: string): Promise<Result<ControlTarget>> {
-  const ticket = ticketIn(text);
+  const ticket = readTicketArgument(text);
   if (!ticket.ok) return ticket;
   const { swarmId, swarmKey, seeds } = ticket.value;
   const request = () => Promise.reject(new Error('a client does not serve requests'));
@@ -75,19 +75,19 @@ async function meshTarget(text: string): Promise<Result<ControlTarget>> {
     swarmId,
     listen: [],
     seeds,
-    handlers: { ...refuseAll, request },
+    handlers: { ...ignoreAll, request },
   });
   if (!mesh.ok) return mesh;
   return ok({
     folder: null,
-    async ask(question) {
+    async request(query) {
       const problems: Problem[] = [];
       for (const seed of seeds) {
         const peer = seed.slice(seed.lastIndexOf('/p2p/') + '/p2p/'.length);
         const dialled = await mesh.value.dial(peer, [seed]);
-        const answer = dialled.ok ? await mesh.value.request(peer, 'control', new TextEncoder().encode(JSON.stringify(question))) : dialled;
-        if (answer.ok) return ok(JSON.parse(new TextDecoder().decode(answer.value)) as ControlAnswer);
-        problems.push(...answer.problems);
+        const response = dialled.ok ? await mesh.value.request(peer, 'control', new TextEncoder().encode(JSON.stringify(query))) : dialled;
+        if (response.ok) return ok(JSON.parse(new TextDecoder().decode(response.value)) as ControlResponse);
+        problems.push(...response.problems);
       }
       return fail(...problems);
     },
@@ -111,9 +111,9 @@ export async function findTarget(where: string | undefined): Promise<Result<Cont
 }
 
 /** Sends a request and returns the response's value or the problem. */
-export async function askFor<T>(target: ControlTarget, request: ControlRequest): Promise<Result<T>> {
-  const answer = await target.ask(request);
-  if (!answer.ok) return answer;
-  if (!answer.value.ok) return fail({ code: answer.value.code as Problem['code'], message: answer.value.message });
-  return ok(answer.value.value as T);
+export async function queryNode<T>(target: ControlTarget, request: ControlRequest): Promise<Result<T>> {
+  const response = await target.request(request);
+  if (!response.ok) return response;
+  if (!response.value.ok) return fail({ code: response.value.code as Problem['code'], message: response.value.message });
+  return ok(response.value.value as T);
 }

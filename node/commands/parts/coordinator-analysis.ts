@@ -4,18 +4,18 @@
 
 import { join } from 'node:path';
 import type { Manifest } from '../../core/messages.ts';
-import { analyze } from '../../report/analysis/analyze.ts';
-import type { Analysis, Marker, SourceReading } from '../../report/analysis/types.ts';
-import { hiddenIn, hiderOf } from '../../report/secrets.ts';
+import { analyzeRun } from '../../report/analysis/analyze.ts';
+import type { Analysis, Marker, MetricSourceData } from '../../report/analysis/types.ts';
+import { createRunRedactor, redactStrings } from '../../report/secrets.ts';
 import type { Summary } from '../../report/summary-types.ts';
-import type { FoldedRun } from '../../runtime/collector.ts';
+import type { AggregatedRun } from '../../runtime/collector.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { timesOf } from './rebuild-report.ts';
 import { reproductionOf, secretsOf } from './reproduction.ts';
 import { readJson } from './run-account.ts';
 import { windowReadings } from './window-readings.ts';
 
-export async function analyzeFold({ fold, facts, summary, secrets, folder }: FoldedRun): Promise<Analysis> {
+export async function analyzeAggregatedRun({ fold, facts, summary, secrets, folder }: AggregatedRun): Promise<Analysis> {
   const { aggregate, flaws, details, watched } = fold;
   const times = timesOf(facts, summary, fold);
   const run = {
@@ -28,13 +28,13 @@ export async function analyzeFold({ fold, facts, summary, secrets, folder }: Fol
     secrets,
     reproduction: reproductionOf(folder, null),
   };
-  return analyze(run, details, await windowReadings(summary, times.t0SwarmMs, watched));
+  return analyzeRun(run, details, await windowReadings(summary, times.t0SwarmMs, watched));
 }
 
 export interface FetchedReport {
   readonly summary: Summary;
   /** Adds the local data: the command line, its secrets, and the given sources and annotations. */
-  readonly analysis: (sources?: readonly SourceReading[], marks?: readonly Marker[]) => Analysis;
+  readonly analysis: (sources?: readonly MetricSourceData[], annotations?: readonly Marker[]) => Analysis;
 }
 
 /**
@@ -45,15 +45,17 @@ export function readFetchedReport(folder: string, runFolder = folder): FetchedRe
   const fetched = readJson<Analysis>(join(folder, RUN_FILES.fetchedAnalysis));
   const summary = readJson<Summary>(join(folder, RUN_FILES.summary));
   if (fetched?.analysisVersion !== 1 || summary === null) return null;
-  const hide = hiderOf(summary, secretsOf(runFolder));
+  const hide = createRunRedactor(summary, secretsOf(runFolder));
   const bundleHash = readJson<Manifest>(join(folder, RUN_FILES.manifest))?.bundleHash ?? null;
   return {
     summary,
-    analysis: (sources = [], marks = []) => ({
+    analysis: (sources = [], annotations = []) => ({
       ...fetched,
-      summary: hiddenIn(summary, hide),
+      summary: redactStrings(summary, hide),
       changes: fetched.changes.map((change) => ({ ...change, what: hide(change.what) })),
-      markers: [...fetched.markers, ...marks, ...sources.flatMap(({ markers }) => markers)].sort((left, right) => left.atMs - right.atMs),
+      markers: [...fetched.markers, ...annotations, ...sources.flatMap(({ markers }) => markers)].sort(
+        (left, right) => left.atMs - right.atMs,
+      ),
       sources: [...sources, ...fetched.sources],
       reproduction: reproductionOf(folder, bundleHash),
     }),

@@ -3,9 +3,9 @@
 // generated from the table of API calls.
 
 import type { CloudFinding, CloudType } from '../../../bootstrap/cloud.ts';
-import { knownPrices } from '../../../bootstrap/prices/table.ts';
+import { bundledPriceTables } from '../../../bootstrap/prices/table.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
-import { err, tell } from '../../adapters/terminal.ts';
+import { err, print } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { loadCloudType } from '../../runtime/cloud-registry.ts';
 import { openClouds } from './clouds.ts';
@@ -18,15 +18,15 @@ export interface CloudReport {
 }
 
 /** Fails with QUILT_CLOUD_UNKNOWN or QUILT_DOCTOR_PLACE. Missing credentials are reported as a finding. */
-export async function examineClouds(places: readonly string[]): Promise<Result<readonly CloudReport[]>> {
+export async function examineClouds(specs: readonly string[]): Promise<Result<readonly CloudReport[]>> {
   const reports: CloudReport[] = [];
   const problems: Problem[] = [];
-  for (const place of places) {
-    const [, cloud, named] = /^([a-z][a-z0-9-]*)(?::([A-Za-z0-9._-]+))?$/.exec(place) ?? [];
+  for (const spec of specs) {
+    const [, cloud, named] = /^([a-z][a-z0-9-]*)(?::([A-Za-z0-9._-]+))?$/.exec(spec) ?? [];
     if (cloud === undefined) {
       problems.push({
         code: 'QUILT_DOCTOR_PLACE',
-        message: `invalid --cloud ${place}`,
+        message: `invalid --cloud ${spec}`,
         hint: 'use NAME or NAME:REGION, for example aws:us-east-1',
       });
       continue;
@@ -34,12 +34,14 @@ export async function examineClouds(places: readonly string[]): Promise<Result<r
     const type = await loadCloudType(cloud);
     if (!type.ok) problems.push(...type.problems);
     else
-      reports.push(await examineCloud(cloud, named ?? ownRegion(type.value) ?? knownPrices().get(cloud)?.regions[0]?.region ?? 'default'));
+      reports.push(
+        await examineCloud(cloud, named ?? defaultRegion(type.value) ?? bundledPriceTables().get(cloud)?.regions[0]?.region ?? 'default'),
+      );
   }
   return problems.length > 0 ? fail(...problems) : ok(reports);
 }
 
-const ownRegion = ({ regionVariables = [] }: CloudType): string | undefined =>
+const defaultRegion = ({ regionVariables = [] }: CloudType): string | undefined =>
   regionVariables.map((name) => environmentVariable(name)?.trim()).find((region) => region !== undefined);
 
 async function examineCloud(cloud: string, region: string): Promise<CloudReport> {
@@ -54,12 +56,12 @@ async function examineCloud(cloud: string, region: string): Promise<CloudReport>
 }
 
 /** Fails with QUILT_CLOUD_UNKNOWN. */
-export async function leastRights(places: readonly string[]): Promise<Result<string>> {
+export async function minimumPermissionsText(specs: readonly string[]): Promise<Result<string>> {
   const texts: string[] = [];
-  for (const place of places) {
-    const type = await loadCloudType(place.split(':')[0] ?? '');
+  for (const spec of specs) {
+    const type = await loadCloudType(spec.split(':')[0] ?? '');
     if (!type.ok) return type;
-    texts.push(type.value.leastRights?.() ?? `${type.value.name} needs no permissions: ${type.value.summary}`);
+    texts.push(type.value.minimumPermissions?.() ?? `${type.value.name} needs no permissions: ${type.value.summary}`);
   }
   return ok(texts.join('\n\n'));
 }
@@ -67,17 +69,17 @@ export async function leastRights(places: readonly string[]): Promise<Result<str
 export function showClouds(reports: readonly CloudReport[]): void {
   for (const { cloud, region, findings } of reports) {
     const width = Math.max(...findings.map(({ name }) => name.length)) + 2;
-    tell(`${cloud} in ${region}`);
+    print(`${cloud} in ${region}`);
     for (const { isOk, name, detail, remedy } of findings) {
-      tell(`${(isOk ? 'ok' : 'BROKEN').padEnd(8)}${name.padEnd(width)}${detail}`);
+      print(`${(isOk ? 'ok' : 'BROKEN').padEnd(8)}${name.padEnd(width)}${detail}`);
       if (!isOk && remedy !== undefined && remedy !== '')
-        for (const line of `fix: ${remedy}`.split('\n')) tell(`${''.padEnd(8 + width)}${line}`);
+        for (const line of `fix: ${remedy}`.split('\n')) print(`${''.padEnd(8 + width)}${line}`);
     }
-    tell('');
+    print('');
   }
   const broken = reports.filter(isBroken).map(({ cloud }) => cloud);
   if (broken.length > 0) err(`a launch would fail at: ${broken.join(', ')}`);
-  else tell('ready to launch');
+  else print('ready to launch');
 }
 
 export const isBroken = ({ findings }: CloudReport): boolean => findings.some(({ isOk }) => !isOk);

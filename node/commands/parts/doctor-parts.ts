@@ -10,19 +10,19 @@ import { delimiter, join } from 'node:path';
 import { wallNowMs, wallStepMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { openFilesMax } from '../../adapters/open-files.ts';
-import { storeComplaint } from '../../adapters/store-probe.ts';
+import { probeStore } from '../../adapters/store-probe.ts';
 import { linuxCalls } from '../../media/udp-linux-calls.ts';
 import { connectionsPerWorker } from '../../plan/held-connections.ts';
 import { probeSetpriv } from '../../programs/setpriv.ts';
 import { portsPerAddress } from '../../websocket/source-addresses.ts';
 
-export interface Probe {
+export interface ProbeResult {
   isOk: boolean;
   /** A short description of what was found or what is wrong. */
   detail: string;
 }
 
-export interface Part {
+export interface DoctorCheck {
   name: string;
   isRequired: boolean;
   /** The impact on the user if the component is missing. */
@@ -33,10 +33,10 @@ export interface Part {
   remedy?: string;
   /** Checked and installed only with --for-tests. Such a package may start a service, which ordinary users do not want. */
   isForTests?: boolean;
-  probe: () => Probe | Promise<Probe>;
+  probe: () => ProbeResult | Promise<ProbeResult>;
 }
 
-export interface Finding extends Probe {
+export interface DoctorFinding extends ProbeResult {
   name: string;
   isRequired: boolean;
   cost: string;
@@ -48,7 +48,7 @@ const runtimeMajorMin = 24;
 /** Below this, a worker hits EMFILE before its core saturates at a few thousand connections. */
 const openFilesMin = 4096;
 /** On a busy machine, some programs take seconds to print their version, and must not be reported as missing. */
-const answerMsMax = 30_000;
+const probeMsMax = 30_000;
 const gibibyte = 1024 ** 3;
 /** With a clock earlier than this release, every ticket would appear not yet valid. */
 const releasedMs = Date.UTC(2026, 0, 1);
@@ -72,44 +72,44 @@ export const chromiumProgram = (): string =>
   findExecutable('chromium-headless-shell') === undefined ? 'chromium' : 'chromium-headless-shell';
 
 /** Checks that a program exists and prints a version. The exit code is ignored, because SIPp exits with 99 after `-v`. */
-function probeProgram(name: string, versionFlag: string): Probe {
+function probeProgram(name: string, versionFlag: string): ProbeResult {
   const path = findExecutable(name);
   if (path === undefined) return { isOk: false, detail: 'not found in PATH' };
-  const answer = spawnSync(path, [versionFlag], { encoding: 'utf8', timeout: answerMsMax, stdio: ['ignore', 'pipe', 'pipe'] });
-  const line = `${answer.stdout}\n${answer.stderr}`.split('\n').find((each) => /\d+\.\d+/.test(each));
-  if (answer.error !== undefined || line === undefined)
+  const result = spawnSync(path, [versionFlag], { encoding: 'utf8', timeout: probeMsMax, stdio: ['ignore', 'pipe', 'pipe'] });
+  const line = `${result.stdout}\n${result.stderr}`.split('\n').find((each) => /\d+\.\d+/.test(each));
+  if (result.error !== undefined || line === undefined)
     return { isOk: false, detail: `${path} exists, but prints no version for ${versionFlag}` };
   return { isOk: true, detail: line.trim() };
 }
 
-function probeFile(path: string): Probe {
+function probeFile(path: string): ProbeResult {
   return existsSync(path) ? { isOk: true, detail: path } : { isOk: false, detail: `${path} does not exist` };
 }
 
 /** Not cached, because `doctor --install` probes again after installing. */
-function probeParentDeathSignal(): Probe {
+function probeParentDeathSignal(): ProbeResult {
   const setpriv = probeSetpriv();
   if (setpriv !== null) return { isOk: true, detail: `${setpriv} supports --pdeathsig` };
   return { isOk: false, detail: 'no setpriv that supports --pdeathsig was found (util-linux 2.33 or newer)' };
 }
 
-function probeRuntime(): Probe {
+function probeRuntime(): ProbeResult {
   const isOk = Number.parseInt(process.versions.node, 10) >= runtimeMajorMin;
   return { isOk, detail: `Node ${process.version} on ${process.platform} ${process.arch}` };
 }
 
 /** The store's native addon is prebuilt. An unsupported platform fails here instead of at the first run. */
-async function probeStoreAddon(): Promise<Probe> {
+async function probeStoreAddon(): Promise<ProbeResult> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-doctor-'));
   try {
-    const complaint = await storeComplaint(folder);
-    return { isOk: complaint === undefined, detail: complaint ?? 'a test database can be opened, written and closed' };
+    const failure = await probeStore(folder);
+    return { isOk: failure === undefined, detail: failure ?? 'a test database can be opened, written and closed' };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-function probeOpenFiles(): Probe {
+function probeOpenFiles(): ProbeResult {
   const limit = openFilesMax();
   if (limit === Number.POSITIVE_INFINITY) return { isOk: true, detail: 'no known limit' };
   const held = connectionsPerWorker(limit).toLocaleString('en');
@@ -117,13 +117,13 @@ function probeOpenFiles(): Probe {
   return { isOk: limit >= openFilesMin, detail: `${limit} open files per process: a worker can hold ${held} connections; ${ports}` };
 }
 
-function probeMachine(): Probe {
+function probeMachine(): ProbeResult {
   const cores = availableParallelism();
   const detail = `${cores} cores, ${(totalmem() / gibibyte).toFixed(1)} GiB memory, ${(freemem() / gibibyte).toFixed(1)} GiB free`;
   return { isOk: cores >= 2 && freemem() >= gibibyte / 2, detail };
 }
 
-function probeLoopback(): Promise<Probe> {
+function probeLoopback(): Promise<ProbeResult> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', (error) => resolve({ isOk: false, detail: error.message }));
@@ -131,7 +131,7 @@ function probeLoopback(): Promise<Probe> {
   });
 }
 
-function probeRunFolder(): Probe {
+function probeRunFolder(): ProbeResult {
   try {
     const folder = mkdtempSync(join(process.cwd(), '.quilt-doctor-'));
     try {
@@ -145,12 +145,12 @@ function probeRunFolder(): Probe {
   }
 }
 
-function probeClock(): Probe {
+function probeClock(): ProbeResult {
   const isOk = wallNowMs() > releasedMs && Math.abs(wallStepMs()) < 1000;
   return { isOk, detail: new Date(wallNowMs()).toISOString() };
 }
 
-export const parts: readonly Part[] = [
+export const doctorChecks: readonly DoctorCheck[] = [
   { name: 'runtime', isRequired: true, cost: 'nothing runs', remedy: 'npm ci installs the pinned Node', probe: probeRuntime },
   {
     name: 'store',
@@ -387,8 +387,9 @@ export const parts: readonly Part[] = [
 ];
 
 /** Probes every component, in table order. */
-export async function examine(forTests = false): Promise<Finding[]> {
-  const findings: Finding[] = [];
-  for (const { probe, isForTests = false, ...part } of parts) if (forTests || !isForTests) findings.push({ ...part, ...(await probe()) });
+export async function runDoctorChecks(forTests = false): Promise<DoctorFinding[]> {
+  const findings: DoctorFinding[] = [];
+  for (const { probe, isForTests = false, ...check } of doctorChecks)
+    if (forTests || !isForTests) findings.push({ ...check, ...(await probe()) });
   return findings;
 }

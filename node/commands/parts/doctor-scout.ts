@@ -2,14 +2,14 @@
 // meters briefly and checks each fault type's prerequisites with its example. Nothing is changed.
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
-import { out, tell } from '../../adapters/terminal.ts';
+import { out, print } from '../../adapters/terminal.ts';
 import { loadFaultTypes } from '../../runtime/fault-registry.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
 import type { ScoutFile } from '../../scout/allow-file.ts';
-import { openMeters } from '../../scout/meters/meters.ts';
+import { openHostMeters } from '../../scout/meters/meters.ts';
 import { finish, finishWithProblems } from './finish.ts';
-import { lookAtHost } from './host-hands.ts';
-import { hostLines, readHost } from './scout-host.ts';
+import { inspectHost } from './host-hands.ts';
+import { readScoutHost, scoutHostLines } from './scout-host.ts';
 
 interface FaultFinding {
   readonly type: string;
@@ -36,7 +36,7 @@ const METERS: readonly (readonly [name: string, start: string, without: string])
 
 async function examineMeters(file: ScoutFile) {
   const complaints: string[] = [];
-  const opened = openMeters({ file, labels: {}, complain: (sentence) => complaints.push(sentence) });
+  const opened = openHostMeters({ file, labels: {}, reportError: (sentence) => complaints.push(sentence) });
   opened.take(MEASURE_MS);
   await Promise.all([opened.settled(), wait(createRuntimeClock(monotonicNowMs, wallNowMs), MEASURE_MS)]);
   const series = opened.take(MEASURE_MS);
@@ -50,22 +50,22 @@ async function examineMeters(file: ScoutFile) {
 }
 
 async function examineFaults(allowed: ScoutFile['allow']['faults'] | null): Promise<FaultFinding[]> {
-  const host = lookAtHost();
+  const host = inspectHost();
   const findings: FaultFinding[] = [];
   for (const each of (await loadFaultTypes()).values()) {
     if (each.actor !== 'scout') continue;
     const { type, summary, options, example } = each;
-    const lacks = process.platform === 'linux' ? await each.lacks(host, options.parse(example)) : 'needs Linux';
+    const lacks = process.platform === 'linux' ? await each.missingPrerequisite(host, options.parse(example)) : 'needs Linux';
     findings.push({ type, summary, isAllowed: allowed === null ? null : allowed === 'all' || allowed.includes(type), lacks });
   }
   return findings;
 }
 
-const row = (state: string, name: string, detail: string): void => tell(`${state.padEnd(8)}${name.padEnd(14)}${detail}`.trimEnd());
+const row = (state: string, name: string, detail: string): void => print(`${state.padEnd(8)}${name.padEnd(14)}${detail}`.trimEnd());
 
 /** Exits with 1 if the file allows a fault that this host cannot apply. */
 export async function doctorScout(path: string | undefined, isJson: boolean): Promise<void> {
-  const host = readHost(path);
+  const host = readScoutHost(path);
   if (!host.ok) return finishWithProblems(host.problems);
   const { labels, allow } = host.value;
   const { meters, complaints, seriesCount } = await examineMeters(host.value);
@@ -74,15 +74,15 @@ export async function doctorScout(path: string | undefined, isJson: boolean): Pr
   if (broken.length > 0) finish('internalFault');
   if (isJson) return out(JSON.stringify({ ready: broken.length === 0, labels, meters, complaints, seriesCount, faults }, null, 2));
 
-  if (path !== undefined) for (const line of [...hostLines(host.value), '']) tell(line);
+  if (path !== undefined) for (const line of [...scoutHostLines(host.value), '']) print(line);
   for (const { name, parts, lacks } of meters) row(lacks === null ? 'ok' : 'missing', name, lacks ?? parts.join(', '));
   for (const complaint of complaints) row('missing', complaint, '');
-  tell();
+  print();
   for (const { type, summary, isAllowed, lacks } of faults) {
     if (isAllowed === false) row('denied', type, 'not in allow.faults');
     else row(lacks === null ? 'ok' : 'cannot', type, lacks ?? summary);
   }
-  tell();
-  if (broken.length > 0) tell(`${path} allows faults that this host cannot apply: ${broken.join(', ')}`);
-  else tell(`ready for a scout, with ${seriesCount} series${complaints.length === 0 ? '' : ', except for those missing above'}`);
+  print();
+  if (broken.length > 0) print(`${path} allows faults that this host cannot apply: ${broken.join(', ')}`);
+  else print(`ready for a scout, with ${seriesCount} series${complaints.length === 0 ? '' : ', except for those missing above'}`);
 }

@@ -5,9 +5,9 @@
 import type { Instance } from '../../../bootstrap/cloud.ts';
 import type { FleetComponents, FleetRecord } from '../../../bootstrap/fleet-record.ts';
 
-const LOOK_MS = 15_000;
+const POLL_MS = 15_000;
 
-export interface EndedInit {
+export interface TerminationCheckOptions {
   readonly clouds: FleetComponents['clouds'];
   readonly record: FleetRecord;
   /** The instances that were launched. */
@@ -17,7 +17,7 @@ export interface EndedInit {
 }
 
 /** Returns a message for each region with terminated instances, or null if there are none or the others suffice. */
-export async function endedMachines({ clouds, record, instances, suffice }: EndedInit): Promise<string | null> {
+export async function findTerminatedInstances({ clouds, record, instances, suffice }: TerminationCheckOptions): Promise<string | null> {
   const mine = new Set(instances.map(({ id }) => id));
   const lost = new Set<string>();
   const sentences = await Promise.all(
@@ -25,12 +25,14 @@ export async function endedMachines({ clouds, record, instances, suffice }: Ende
       const cloud = clouds.get(name);
       const listed = await cloud?.list({ region, runId: record.runId });
       if (cloud === undefined || !listed?.ok) return [];
-      const ended = listed.value.filter(({ id, state }) => mine.has(id) && (state === 'gone' || state === 'stopping')).map(({ id }) => id);
-      if (ended.length === 0) return [];
-      for (const id of ended) lost.add(id);
-      const reasons = await cloud.whyEnded?.(region, ended);
+      const terminated = listed.value
+        .filter(({ id, state }) => mine.has(id) && (state === 'gone' || state === 'stopping'))
+        .map(({ id }) => id);
+      if (terminated.length === 0) return [];
+      for (const id of terminated) lost.add(id);
+      const reasons = await cloud.terminationReasons?.(region, terminated);
       const why = [...new Set(reasons?.ok ? reasons.value.values() : [])].join('; ');
-      const count = ended.length === 1 ? `instance ${ended[0]}` : `${ended.length} instances`;
+      const count = terminated.length === 1 ? `instance ${terminated[0]}` : `${terminated.length} instances`;
       return [`${name} ${region}: ${count} terminated before the run started${why === '' ? '' : `: ${why}`}`];
     }),
   );
@@ -38,7 +40,7 @@ export async function endedMachines({ clouds, record, instances, suffice }: Ende
   return found.length === 0 || suffice?.(instances.filter(({ id }) => !lost.has(id))) ? null : found.join('; ');
 }
 
-export interface WatchInit extends EndedInit {
+export interface TerminationWatchOptions extends TerminationCheckOptions {
   readonly sleep: FleetComponents['sleep'];
   readonly isForming: () => boolean;
   /** A final check for when `isForming` may be stale, because instances also terminate when their run has ended. */
@@ -46,11 +48,11 @@ export interface WatchInit extends EndedInit {
 }
 
 /** Resolves to the first message, or to null if the run starts or ends without one. */
-export async function watchEnds({ sleep, isForming, confirm, ...init }: WatchInit): Promise<string | null> {
+export async function watchTerminations({ sleep, isForming, confirm, ...init }: TerminationWatchOptions): Promise<string | null> {
   for (;;) {
-    await sleep(LOOK_MS);
+    await sleep(POLL_MS);
     if (!isForming()) return null;
-    const found = await endedMachines(init).catch(() => null);
+    const found = await findTerminatedInstances(init).catch(() => null);
     if (found !== null && (confirm === undefined || (await confirm()))) return isForming() ? found : null;
   }
 }

@@ -4,13 +4,13 @@
 import type { Problem } from '../../base/errors.ts';
 import type { OpenClouds } from './clouds.ts';
 
-export interface EvidenceFlags {
+export interface ArtifactRoleFlags {
   readonly artifacts?: string;
   /** A custom image may contain its own credentials. */
   readonly image?: string;
 }
 
-interface Place {
+interface CloudRegion {
   readonly cloud: string;
   readonly region: string;
 }
@@ -24,13 +24,13 @@ export interface MissingRoles {
 
 export async function missingRoles(
   clouds: Pick<OpenClouds, 'typeOf' | 'cloudOf'>,
-  places: readonly Place[],
-  { artifacts, image }: EvidenceFlags,
+  regions: readonly CloudRegion[],
+  { artifacts, image }: ArtifactRoleFlags,
 ): Promise<MissingRoles> {
   if (artifacts === undefined || !artifacts.startsWith('s3:') || image !== undefined) return { problems: [], notes: [] };
   // Existing hosts may already have credentials.
-  const rented = places.filter(({ cloud }) => clouds.typeOf(cloud).boot === 'cloud-init');
-  const unique = [...new Map(rented.map(({ cloud, region }) => [`${cloud}:${region}`, { cloud, region }])).values()];
+  const provisioned = regions.filter(({ cloud }) => clouds.typeOf(cloud).boot === 'cloud-init');
+  const unique = [...new Map(provisioned.map(({ cloud, region }) => [`${cloud}:${region}`, { cloud, region }])).values()];
   const found = await Promise.all(unique.map(async ({ cloud, region }) => (await clouds.cloudOf(cloud).checkRole?.(region)) ?? []));
   const without = unique.filter(({ cloud }) => clouds.cloudOf(cloud).checkRole === undefined).map(({ cloud }) => cloud);
   return {

@@ -3,56 +3,56 @@
 
 import { randomBytes } from 'node:crypto';
 import { stringify } from 'yaml';
-import { readFaultByHand } from '../../../scenarios/check-fault.ts';
+import { parseManualFault } from '../../../scenarios/check-fault.ts';
 import { withStandardKeys } from '../../../scenarios/key-aliases.ts';
-import { readSource } from '../../../scenarios/source-map.ts';
+import { parseYamlSource } from '../../../scenarios/source-map.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { nearest, suggestion } from '../../base/suggest.ts';
-import type { Order } from '../../core/messages.ts';
+import type { OperatorCommand } from '../../core/messages.ts';
 import type { FaultRegistry, FaultType } from '../../faults/fault.ts';
-import { whoText } from '../../goblin/cast.ts';
-import type { FaultOrder } from '../../goblin/types.ts';
-import { FAULT_BOUNDS, type Fault, isWhere } from '../../plan/fault-types.ts';
-import type { BreakWish } from '../../plan/fault-words.ts';
+import { formatFaultHosts } from '../../goblin/cast.ts';
+import type { FaultCommand } from '../../goblin/types.ts';
+import { FAULT_LIMITS, type Fault, matchesWhere } from '../../plan/fault-types.ts';
+import type { BreakRequest } from '../../plan/fault-words.ts';
 import type { StatusView } from '../../runtime/node-status.ts';
-import { cutOff, runIdOf } from './give-order.ts';
+import { noCoordinatorProblem, runIdOf } from './give-order.ts';
 
-export const makeOrderId = (): string => `h${randomBytes(6).toString('hex')}`;
+export const makeCommandId = (): string => `h${randomBytes(6).toString('hex')}`;
 
 /** Formats the type's example options as a user would type them. */
 export const exampleText = ({ example }: FaultType): string =>
   stringify(withStandardKeys(example), { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim();
 
-function orderOf(status: StatusView, fault: FaultOrder): Result<Order> {
+function faultCommandOf(status: StatusView, fault: FaultCommand): Result<OperatorCommand> {
   const runId = runIdOf(status);
   return runId.ok ? ok({ order: 'fault', runId: runId.value, fault }) : runId;
 }
 
-export function breakOrder(status: StatusView, id: string, wish: BreakWish, types: FaultRegistry): Result<Order> {
+export function buildBreakCommand(status: StatusView, id: string, request: BreakRequest, types: FaultRegistry): Result<OperatorCommand> {
   if (status.phase !== 'running')
     return fail({
       code: 'QUILT_NOT_RUNNING',
       message: `the run is ${status.phase}`,
       hint: 'faults can be injected only while the load is running',
     });
-  if (status.silentMs !== undefined) return fail(cutOff(status.silentMs));
-  if ((status.plays ?? []).filter(({ isByHand }) => isByHand).length >= FAULT_BOUNDS.faultsMax)
+  if (status.silentMs !== undefined) return fail(noCoordinatorProblem(status.silentMs));
+  if ((status.plays ?? []).filter(({ isByHand }) => isByHand).length >= FAULT_LIMITS.faultsMax)
     return fail({
       code: 'QUILT_FAULT',
-      message: `this run has reached its limit of ${FAULT_BOUNDS.faultsMax} manual faults`,
+      message: `this run has reached its limit of ${FAULT_LIMITS.faultsMax} manual faults`,
       hint: 'start a new run',
     });
-  const fault = faultOf(status, wish, types);
-  return fault.ok ? orderOf(status, { do: 'break', id, fault: fault.value }) : fault;
+  const fault = faultOf(status, request, types);
+  return fault.ok ? faultCommandOf(status, { do: 'break', id, fault: fault.value }) : fault;
 }
 
 /** A name that is both a scenario fault and a fault type means the type if any option is given. */
-function faultOf(status: StatusView, wish: BreakWish, types: FaultRegistry): Result<string | Fault> {
-  const { fault: word } = wish;
+function faultOf(status: StatusView, request: BreakRequest, types: FaultRegistry): Result<string | Fault> {
+  const { fault: word } = request;
   const planned = (status.plays ?? []).filter(({ isByHand }) => !isByHand);
   const named = planned.find(({ name }) => name === word);
-  if (named !== undefined && (wish.options ?? wish.for ?? wish.where ?? wish.pick) === undefined) return ok(word);
-  if (types.has(word)) return newFault(status, named === undefined ? word : `${word}-by-hand`, wish, types);
+  if (named !== undefined && (request.options ?? request.for ?? request.where ?? request.pick) === undefined) return ok(word);
+  if (types.has(word)) return newFault(status, named === undefined ? word : `${word}-by-hand`, request, types);
   if (named !== undefined) {
     const hint = `for another duration or other hosts, use its type: ${named.type}`;
     return fail({ code: 'QUILT_FAULT', message: `${word} can only be injected as the scenario defines it`, hint });
@@ -62,9 +62,9 @@ function faultOf(status: StatusView, wish: BreakWish, types: FaultRegistry): Res
   return fail({ code: 'QUILT_NO_FAULT', message: `'${word}' is neither a fault of this run nor a fault type`, hint });
 }
 
-function optionsOf({ fault, options }: BreakWish): Result<unknown> {
+function optionsOf({ fault, options }: BreakRequest): Result<unknown> {
   if (options === undefined) return ok(undefined);
-  const source = readSource(options, `the options of ${fault}`);
+  const source = parseYamlSource(options, `the options of ${fault}`);
   if (!source.ok) return source;
   return source.value.problems.length === 0 ? ok(source.value.value) : fail(...source.value.problems);
 }
@@ -75,26 +75,26 @@ function asSentence({ key = '', message, ...problem }: Problem): Problem {
   return { ...problem, message: `${subject}${/^(is|must|needs|has) /.test(message) ? '' : ':'} ${message}` };
 }
 
-function newFault({ board, nodes }: StatusView, name: string, wish: BreakWish, types: FaultRegistry): Result<Fault> {
-  const options = optionsOf(wish);
+function newFault({ board, nodes }: StatusView, name: string, request: BreakRequest, types: FaultRegistry): Result<Fault> {
+  const options = optionsOf(request);
   if (!options.ok) return options;
   const groups = board.groups.map(({ group, type }) => ({ name: group, type }));
-  const fault = readFaultByHand(name, { ...wish, type: wish.fault, options: options.value }, { types, groups });
+  const fault = parseManualFault(name, { ...request, type: request.fault, options: options.value }, { types, groups });
   if (!fault.ok) return fail(...fault.problems.map(asSentence));
   const { actor, where } = fault.value;
-  const able = nodes.filter(({ role, state }) => role === actor && state === 'live');
-  if (actor === 'coordinator' || able.some(({ labels }) => isWhere(labels, where))) return fault;
-  const known = new Set(able.flatMap(({ labels }) => Object.entries(labels).map((pair) => pair.join('='))));
+  const eligible = nodes.filter(({ role, state }) => role === actor && state === 'live');
+  if (actor === 'coordinator' || eligible.some(({ labels }) => matchesWhere(labels, where))) return fault;
+  const known = new Set(eligible.flatMap(({ labels }) => Object.entries(labels).map((pair) => pair.join('='))));
   const hint =
-    able.length === 0 && actor === 'scout'
+    eligible.length === 0 && actor === 'scout'
       ? 'start one on that host: quilt-swarm scout TICKET --allow scout.yaml'
       : `for labels, ${suggestion('', [...known])}`;
-  return fail({ code: 'QUILT_FAULT_NOBODY', message: `there is no ${whoText(fault.value, where)} in this run`, hint });
+  return fail({ code: 'QUILT_FAULT_NOBODY', message: `there is no ${formatFaultHosts(fault.value, where)} in this run`, hint });
 }
 
 /** Allowed in any phase and without a coordinator, so that healing is never blocked. */
-export function healOrder(status: StatusView, id: string, name: string | null): Result<Order> {
+export function buildHealCommand(status: StatusView, id: string, name: string | null): Result<OperatorCommand> {
   const names = [...new Set(status.plays?.map((play) => play.name))];
-  if (name === null || names.includes(name)) return orderOf(status, { do: 'heal', id, name });
+  if (name === null || names.includes(name)) return faultCommandOf(status, { do: 'heal', id, name });
   return fail({ code: 'QUILT_NO_FAULT', message: `the run has no fault '${name}'`, hint: suggestion(name, names) });
 }

@@ -1,37 +1,37 @@
 // Renders the fault schedule for `validate` and `plan`: each fault by its earliest time, with its hosts, the resources
 // that it affects, and whether the known hosts allow it.
 
-import { clean } from '../../base/clean-text.ts';
+import { sanitizeLine } from '../../base/clean-text.ts';
 import { formatDuration } from '../../base/duration.ts';
-import type { Reach } from '../../faults/fault.ts';
+import type { FaultScope } from '../../faults/fault.ts';
 import type { Labels } from '../../plan/fault-types.ts';
-import { conditionText, labelsText, searchText, timetableText, whereText } from '../../plan/fault-words.ts';
-import type { FaultPlan, FaultPlanRow, HostAnswer } from './fault-plan.ts';
+import { conditionText, labelsText, scheduledFaultText, searchText, whereText } from '../../plan/fault-words.ts';
+import type { FaultPlan, FaultPlanRow, HostFaultVerdict } from './fault-plan.ts';
 import { section } from './plan-view.ts';
 
 /** A port range can have thousands of entries. */
-const TOUCHED_SHOWN = 8;
+const AFFECTED_SHOWN = 8;
 
-function touchedText(one: string, many: string, touched: readonly (string | number | Labels)[] | 'all' = []): string[] {
+function affectedText(one: string, many: string, touched: readonly (string | number | Labels)[] | 'all' = []): string[] {
   if (touched === 'all') return [`all ${many}`];
   if (touched.length === 0) return [];
-  const shown = touched.slice(0, TOUCHED_SHOWN).map((each) => (typeof each === 'object' ? `{${labelsText(each)}}` : each));
+  const shown = touched.slice(0, AFFECTED_SHOWN).map((each) => (typeof each === 'object' ? `{${labelsText(each)}}` : each));
   const more = touched.length > shown.length ? ` (${touched.length - shown.length} more)` : '';
   return [`${touched.length === 1 ? one : many} ${shown.join(', ')}${more}`];
 }
 
-function reachText({ processes, ports, peers, paths, commands }: Reach): string {
+function reachText({ processes, ports, peers, paths, commands }: FaultScope): string {
   const parts = [
-    ...touchedText('process', 'processes', processes),
-    ...touchedText('port', 'ports', ports),
-    ...touchedText('peer', 'peers', peers),
-    ...touchedText('path', 'paths', paths),
-    ...touchedText('command', 'commands', commands),
+    ...affectedText('process', 'processes', processes),
+    ...affectedText('port', 'ports', ports),
+    ...affectedText('peer', 'peers', peers),
+    ...affectedText('path', 'paths', paths),
+    ...affectedText('command', 'commands', commands),
   ];
   return parts.join(' and ') || 'the whole host';
 }
 
-function answerText({ file, refusal, doubt }: HostAnswer): string {
+function hostVerdictText({ file, refusal, doubt }: HostFaultVerdict): string {
   if (refusal !== null) return `${file} REFUSES: ${refusal}`;
   return doubt === null ? `${file} allows it` : `${file} may refuse: ${doubt}`;
 }
@@ -41,10 +41,10 @@ function faultLines(row: FaultPlanRow): string[] {
   const below = [
     `on ${whereText(row)}${reach === null ? '' : `; affects ${reachText(reach)}`}`,
     ...(search === null ? [] : [`search: ${searchText(search)}`]),
-    ...hosts.map(answerText),
+    ...hosts.map(hostVerdictText),
   ];
   const time = `${when.kind === 'at' ? ' ' : '≥'} ${formatDuration(earliestMs)}`;
-  return section(time, [`${name}, ${timetableText(row)}`, ...below.map((line) => `  ${line}`)]);
+  return section(time, [`${name}, ${scheduledFaultText(row)}`, ...below.map((line) => `  ${line}`)]);
 }
 
 function scoutLines({ faults, scoutsExpected }: FaultPlan): string[] {
@@ -65,5 +65,5 @@ export function renderFaultPlan(plan: FaultPlan): string[] {
     ...faults.toSorted((a, b) => a.earliestMs - b.earliestMs).flatMap(faultLines),
     ...section('steady', conditions),
     ...section('scouts', scoutLines(plan)),
-  ].map(clean);
+  ].map(sanitizeLine);
 }

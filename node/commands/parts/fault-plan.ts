@@ -4,22 +4,22 @@
 
 import { Option } from 'commander';
 import { keyText } from '../../../scenarios/problems.ts';
-import { readSource } from '../../../scenarios/source-map.ts';
+import { parseYamlSource } from '../../../scenarios/source-map.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import type { FaultRegistry, Reach } from '../../faults/fault.ts';
+import type { FaultRegistry, FaultScope } from '../../faults/fault.ts';
 import { earliestMsOf } from '../../plan/fault-times.ts';
-import { type Fault, hasLabels, type Labels, type PlannedFault, type Timetable } from '../../plan/fault-types.ts';
+import { type Fault, type FaultSchedule, hasLabels, type Labels, type PlannedFault } from '../../plan/fault-types.ts';
 import { labelsText } from '../../plan/fault-words.ts';
 import { loadFaultTypes } from '../../runtime/fault-registry.ts';
 import { readScoutFile, type ScoutFile } from '../../scout/allow-file.ts';
-import { refusalOf } from '../../scout/allowance.ts';
+import { policyViolationOf } from '../../scout/allowance.ts';
 
 export interface KnownHost {
   readonly path: string;
   readonly file: ScoutFile;
 }
 
-export interface HostAnswer {
+export interface HostFaultVerdict {
   readonly file: string;
   readonly refusal: string | null;
   /** The reason why the host might still reject the fault. */
@@ -29,11 +29,11 @@ export interface HostAnswer {
 export interface FaultPlanRow extends PlannedFault {
   readonly earliestMs: number;
   /** Null if the fault affects no host. */
-  readonly reach: Reach | null;
-  readonly hosts: readonly HostAnswer[];
+  readonly reach: FaultScope | null;
+  readonly hosts: readonly HostFaultVerdict[];
 }
 
-export interface FaultPlan extends Timetable {
+export interface FaultPlan extends FaultSchedule {
   readonly faults: readonly FaultPlanRow[];
 }
 
@@ -55,11 +55,11 @@ export async function readHosts(paths: readonly string[]): Promise<Result<KnownH
 
 /** A file without a host label may be on any host. */
 const mayHave = ({ file }: KnownHost, wanted: Labels): boolean => hasLabels({ host: wanted.host ?? '', ...file.labels }, wanted);
-const isConcerned = (host: KnownHost, { actor, where }: Fault): boolean => actor === 'scout' && where.some((each) => mayHave(host, each));
+const appliesToHost = (host: KnownHost, { actor, where }: Fault): boolean => actor === 'scout' && where.some((each) => mayHave(host, each));
 const isOnAll = ({ pick, where }: Fault): boolean => 'share' in pick && pick.share === 1 && where.every(({ host }) => host === undefined);
 
 /** Returns the faults that are known to be active when this one starts. */
-function besides(fault: PlannedFault, all: readonly PlannedFault[]): PlannedFault[] {
+function overlapping(fault: PlannedFault, all: readonly PlannedFault[]): PlannedFault[] {
   if (fault.when.kind !== 'at') return [];
   const { atMs } = fault.when;
   return all.filter(
@@ -72,18 +72,18 @@ function rowOf(fault: PlannedFault, all: readonly PlannedFault[], hosts: readonl
   const row = { ...fault, earliestMs: earliestMsOf(fault, all) ?? 0 };
   if (type?.actor !== 'scout') return { ...row, reach: null, hosts: [] };
   const longest = { ...fault, forMs: fault.search?.grow === 'for' ? fault.search.forMsMax : fault.forMs };
-  const answerOf = (host: KnownHost): HostAnswer => {
+  const verdictOf = (host: KnownHost): HostFaultVerdict => {
     const { atOnce } = host.file.allow;
-    const others = besides(fault, all).filter((other) => isConcerned(host, other));
-    const crowded = `it overlaps with ${others.map(({ name }) => name).join(', ')}, and allow.maxConcurrent is ${atOnce}`;
-    const refusal = refusalOf(host.file, longest, type) ?? (others.filter(isOnAll).length >= atOnce ? crowded : null);
-    return { file: host.path, refusal, doubt: refusal === null && others.length >= atOnce ? crowded : null };
+    const others = overlapping(fault, all).filter((other) => appliesToHost(host, other));
+    const overlapReason = `it overlaps with ${others.map(({ name }) => name).join(', ')}, and allow.maxConcurrent is ${atOnce}`;
+    const refusal = policyViolationOf(host.file, longest, type) ?? (others.filter(isOnAll).length >= atOnce ? overlapReason : null);
+    return { file: host.path, refusal, doubt: refusal === null && others.length >= atOnce ? overlapReason : null };
   };
-  const concerned = hosts.filter((host) => isConcerned(host, fault));
-  return { ...row, reach: type.reach(type.options.parse(fault.options)), hosts: concerned.map(answerOf) };
+  const concerned = hosts.filter((host) => appliesToHost(host, fault));
+  return { ...row, reach: type.scope(type.options.parse(fault.options)), hosts: concerned.map(verdictOf) };
 }
 
-function obstaclesOf(row: FaultPlanRow, hosts: readonly KnownHost[]): Problem[] {
+function problemsOf(row: FaultPlanRow, hosts: readonly KnownHost[]): Problem[] {
   if (row.actor !== 'scout' || hosts.length === 0) return [];
   const absent = row.where
     .filter((wanted) => !hosts.some((host) => mayHave(host, wanted)))
@@ -99,18 +99,18 @@ function obstaclesOf(row: FaultPlanRow, hosts: readonly KnownHost[]): Problem[] 
 
 /** The problems get source positions from the scenario's `text`. */
 export async function planFaults(
-  timetable: Timetable,
+  schedule: FaultSchedule,
   hosts: readonly KnownHost[],
   { text, file }: { readonly text: string; readonly file: string },
 ): Promise<{ plan: FaultPlan; problems: Problem[] }> {
   const types = await loadFaultTypes();
-  const faults = timetable.faults.map((fault) => rowOf(fault, timetable.faults, hosts, types));
-  const source = readSource(text, file);
+  const faults = schedule.faults.map((fault) => rowOf(fault, schedule.faults, hosts, types));
+  const source = parseYamlSource(text, file);
   const isList = source.ok && Array.isArray((source.value.value as { faults?: unknown }).faults);
   const problems = faults.flatMap((row, index) => {
     const path = ['faults', isList ? index : row.name];
-    const place = source.ok ? source.value.placeOf(path, 'key') : {};
-    return obstaclesOf(row, hosts).map((problem) => ({ ...problem, file, ...place, key: keyText(path) }));
+    const position = source.ok ? source.value.positionOf(path, 'key') : {};
+    return problemsOf(row, hosts).map((problem) => ({ ...problem, file, ...position, key: keyText(path) }));
   });
-  return { plan: { ...timetable, faults }, problems };
+  return { plan: { ...schedule, faults }, problems };
 }

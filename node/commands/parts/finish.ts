@@ -4,9 +4,9 @@
 
 import { type Command, CommanderError, Help, InvalidArgumentError, type Option } from 'commander';
 import { renderProblems } from '../../../scenarios/problems.ts';
-import { isColorForbidden } from '../../adapters/environment.ts';
+import { isColorDisabled } from '../../adapters/environment.ts';
 import { errLines, isTty } from '../../adapters/terminal.ts';
-import { clean, withoutKeys } from '../../base/clean-text.ts';
+import { redactKeys, sanitizeLine } from '../../base/clean-text.ts';
 import { EXIT, type ExitName, type Problem } from '../../base/errors.ts';
 import { type ListenAddress, parseListenAddress } from '../../base/host-port.ts';
 import { addOlderFlags } from './flag-aliases.ts';
@@ -18,7 +18,7 @@ export function finish(exit: ExitName): void {
 
 /** Prints all problems and sets the exit code. */
 export function finishWithProblems(problems: readonly Problem[], exit: ExitName = 'badConfiguration'): void {
-  errLines(withoutKeys(renderProblems(problems, isTty() && !isColorForbidden())));
+  errLines(redactKeys(renderProblems(problems, isTty() && !isColorDisabled())));
   finish(exit);
 }
 
@@ -30,14 +30,14 @@ function optionDescription(option: Option): string {
 }
 
 /** Sanitizes Commander's errors, which echo the input. The input may be a ticket, or pasted text with line breaks. */
-export const complaintWriter = (argv: readonly string[]) => (text: string) => {
-  const typed = argv.flatMap((word) => [word, word.slice(word.indexOf('=') + 1)]).filter((word) => clean(word) !== word);
-  const lines = typed.reduce((told, word) => told.replaceAll(word, clean(word)), text.trimEnd()).split('\n');
-  errLines(withoutKeys(lines.map(clean).join('\n')));
+export const usageErrorWriter = (argv: readonly string[]) => (text: string) => {
+  const typed = argv.flatMap((word) => [word, word.slice(word.indexOf('=') + 1)]).filter((word) => sanitizeLine(word) !== word);
+  const lines = typed.reduce((sanitized, word) => sanitized.replaceAll(word, sanitizeLine(word)), text.trimEnd()).split('\n');
+  errLines(redactKeys(lines.map(sanitizeLine).join('\n')));
 };
 
 /** Flag names of other load testing tools, and their equivalents here. */
-const HABITS: Readonly<Record<string, string>> = {
+const FOREIGN_FLAGS: Readonly<Record<string, string>> = {
   '--vus': '--users',
   '--virtual-users': '--users',
   '--concurrency': '--users',
@@ -56,25 +56,25 @@ const HABITS: Readonly<Record<string, string>> = {
 };
 
 /** Returns the known flag that an unknown one probably means. Commander itself suggests flags with similar spelling. */
-export function meantFlag(complaint: string, known: readonly (string | undefined)[]): string | null {
-  const [, flag = ''] = /^error: unknown option '(-[\w-]+)/.exec(complaint) ?? [];
-  const meant = HABITS[flag] ?? `-${flag}`;
-  return flag !== '' && known.includes(meant) ? meant : null;
+export function suggestFlag(errorText: string, known: readonly (string | undefined)[]): string | null {
+  const [, flag = ''] = /^error: unknown option '(-[\w-]+)/.exec(errorText) ?? [];
+  const suggested = FOREIGN_FLAGS[flag] ?? `-${flag}`;
+  return flag !== '' && known.includes(suggested) ? suggested : null;
 }
 
 /** Parses and runs one command. Commander prints usage errors, with a suggestion for a mistyped flag. */
 export async function runCommand(command: Command, argv: readonly string[]): Promise<number> {
   addOlderFlags(command);
   command.exitOverride().showHelpAfterError(`(see quilt-swarm ${command.name()} --help)`);
-  const write = complaintWriter(argv);
+  const write = usageErrorWriter(argv);
   command.configureOutput({
     writeErr(text) {
       write(text);
-      const meant = meantFlag(
+      const suggested = suggestFlag(
         text,
         command.options.map(({ long }) => long),
       );
-      if (meant !== null) write(`(Did you mean ${meant}?)`);
+      if (suggested !== null) write(`(Did you mean ${suggested}?)`);
     },
   });
   command.configureHelp({ optionDescription, commandUsage: (each) => `quilt-swarm ${new Help().commandUsage(each)}` });

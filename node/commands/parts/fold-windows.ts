@@ -2,17 +2,24 @@
 // from unknown nodes, or with load at a time when the run had none, are deferred to a second pass. An intact folder
 // yields exactly the coordinator's result, and anomalies are recorded for the report.
 
-import { absorb, hasWindow } from '../../report/aggregate.ts';
-import { createFlaws, type Flaws } from '../../report/analysis/missing.ts';
-import { boundsText, type FoldTerms } from '../../report/fold-premises.ts';
-import { gather, hasLoad, isUntimely, type OnWindow, type RunFold, withoutLosers } from '../../report/run-fold.ts';
-import { packTimeline } from '../../report/timeline.ts';
+import { addWindowToAggregate, hasWindow } from '../../report/aggregate.ts';
+import { createDataProblems, type DataProblems } from '../../report/analysis/missing.ts';
+import { type AggregationFacts, limitsText } from '../../report/fold-premises.ts';
+import {
+  collectWindowData,
+  hasLoad,
+  isOutsideRunTime,
+  type OnWindow,
+  type RunAggregation,
+  withoutLosingClaims,
+} from '../../report/run-fold.ts';
+import { compactTimeline } from '../../report/timeline.ts';
 import { completeGroups, type DecodedWindow } from '../../report/window-groups.ts';
 import { type ReadOptions, readWindowFile } from '../../runtime/window-file.ts';
 
-export interface FoldInit extends Omit<ReadOptions, 'onDamage'> {
+export interface AggregateWindowsOptions extends Omit<ReadOptions, 'onDamage'> {
   readonly path: string;
-  readonly terms: FoldTerms;
+  readonly terms: AggregationFacts;
   readonly onWindow: OnWindow;
   /** Most windows in this file are already aggregated, and do not count as duplicates. */
   readonly isCopy?: boolean;
@@ -24,7 +31,11 @@ export interface FoldInit extends Omit<ReadOptions, 'onDamage'> {
  */
 const OPEN_SECONDS_MAX = 64;
 
-function groupsIn(init: FoldInit, flaws: Flaws, isWanted: (node: string, number: number) => boolean): Iterable<DecodedWindow[]> {
+function groupsIn(
+  init: AggregateWindowsOptions,
+  flaws: DataProblems,
+  isWanted: (node: string, number: number) => boolean,
+): Iterable<DecodedWindow[]> {
   const onDamage = (bytes: number): void => {
     flaws.damagedBytes = bytes + (init.isCopy ? flaws.damagedBytes : 0);
   };
@@ -34,7 +45,10 @@ function groupsIn(init: FoldInit, flaws: Flaws, isWanted: (node: string, number:
   return completeGroups(readWindowFile(init.path, { ...init, onDamage }), { isWanted, onUnreadable });
 }
 
-function taker(fold: RunFold, { terms, onWindow }: FoldInit): (group: readonly DecodedWindow[]) => void {
+function createGroupConsumer(
+  fold: RunAggregation,
+  { terms, onWindow }: AggregateWindowsOptions,
+): (group: readonly DecodedWindow[]) => void {
   const { aggregate } = fold;
   const openSeconds = new Set<number>();
   return (group) => {
@@ -43,42 +57,42 @@ function taker(fold: RunFold, { terms, onWindow }: FoldInit): (group: readonly D
       return;
     }
     for (const { node, window } of group) {
-      absorb(aggregate, node, window);
-      onWindow(node, gather(fold, node, window, terms.possible));
+      addWindowToAggregate(aggregate, node, window);
+      onWindow(node, collectWindowData(fold, node, window, terms.possible));
       openSeconds.add(Math.floor(window.startMs / 1000));
     }
     if (openSeconds.size > OPEN_SECONDS_MAX) {
-      packTimeline(aggregate.timeline);
+      compactTimeline(aggregate.timeline);
       openSeconds.clear();
     }
   };
 }
 
-export function foldWindows(fold: RunFold, init: FoldInit): void {
+export function aggregateWindows(fold: RunAggregation, init: AggregateWindowsOptions): void {
   const { aggregate, flaws, premises } = fold;
   const { members, possible } = init.terms;
-  const take = taker(fold, init);
-  const isStranger = (node: string): boolean => members.size > 0 && !members.has(node);
-  const isDoubtful = ({ node, window }: DecodedWindow): boolean => isStranger(node) || isUntimely(window, possible);
+  const take = createGroupConsumer(fold, init);
+  const isUnknownNode = (node: string): boolean => members.size > 0 && !members.has(node);
+  const isSuspect = ({ node, window }: DecodedWindow): boolean => isUnknownNode(node) || isOutsideRunTime(window, possible);
   const isNew = (node: string, number: number): boolean => !init.isCopy || !hasWindow(aggregate, node, number);
 
-  const waiting = new Set<string>();
+  const deferred = new Set<string>();
   // A node that joined too late for the roster is also unknown, but it never has load that counts.
   let hasOtherRun = false;
   for (const group of groupsIn(init, flaws, isNew)) {
-    if (group.some(isDoubtful)) for (const { node } of group) waiting.add(node);
+    if (group.some(isSuspect)) for (const { node } of group) deferred.add(node);
     else take(group);
-    hasOtherRun ||= group.some(({ node, window }) => isStranger(node) && hasLoad(withoutLosers(aggregate, node, window)));
+    hasOtherRun ||= group.some(({ node, window }) => isUnknownNode(node) && hasLoad(withoutLosingClaims(aggregate, node, window)));
   }
-  if (waiting.size > 0 || flaws.damagedBytes > 0) premises.settledFor = boundsText(init.terms);
-  if (waiting.size === 0) return;
+  if (deferred.size > 0 || flaws.damagedBytes > 0) premises.settledFor = limitsText(init.terms);
+  if (deferred.size === 0) return;
 
-  const isWaiting = (node: string, number: number): boolean => waiting.has(node) && isNew(node, number);
+  const isDeferred = (node: string, number: number): boolean => deferred.has(node) && isNew(node, number);
   const isSpare = (node: string, number: number): boolean =>
     hasWindow(aggregate, node, number) || number > (members.get(node) || Number.POSITIVE_INFINITY);
-  const isForeign = ({ node, window }: DecodedWindow): boolean => (isStranger(node) ? hasOtherRun : isSpare(node, window.number));
-  for (const group of groupsIn({ ...init, onProgress: () => {} }, createFlaws(), isWaiting)) {
-    if (!group.some(isDoubtful)) continue;
+  const isForeign = ({ node, window }: DecodedWindow): boolean => (isUnknownNode(node) ? hasOtherRun : isSpare(node, window.number));
+  for (const group of groupsIn({ ...init, onProgress: () => {} }, createDataProblems(), isDeferred)) {
+    if (!group.some(isSuspect)) continue;
     if (group.some(isForeign)) flaws.foreign += group.length;
     else take(group);
   }

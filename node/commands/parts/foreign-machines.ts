@@ -7,30 +7,30 @@ import type { Problem } from '../../base/errors.ts';
 import { loadCloudType } from '../../runtime/cloud-registry.ts';
 
 /** Values as in Node's `process`. */
-export interface ThisComputer {
+export interface HostPlatform {
   readonly platform: string;
   readonly arch: string;
 }
 
 /** Providers say amd64 for Node's x64. */
-const vendorsName = (arch: string): string => (arch === 'x64' ? 'amd64' : arch);
+const providerArchName = (arch: string): string => (arch === 'x64' ? 'amd64' : arch);
 
 const otherSystem = (platform: string): Problem => ({
   code: 'QUILT_LAUNCH_ARCHITECTURE',
   message: `remote machines must run Linux, but the program that they would receive from this computer is for ${platform}`,
   hint: 'launch from a Linux computer, or from the container (bootstrap/Dockerfile)',
 });
-const otherProcessor = (cloud: string, type: string, theirs: string, here: string): Problem => ({
+const otherArchitecture = (cloud: string, type: string, theirs: string, here: string): Problem => ({
   code: 'QUILT_LAUNCH_ARCHITECTURE',
   message: `${cloud} ${type} has ${theirs} CPUs, but the program from this computer is for ${here}`,
   hint: `use ${here} instances, or launch from an ${theirs} computer`,
 });
 
-export async function foreignMachines(
+export async function checkInstancePlatforms(
   requests: readonly LaunchRequest[],
-  { platform, arch }: ThisComputer = process,
+  { platform, arch }: HostPlatform = process,
 ): Promise<readonly Problem[]> {
-  const here = vendorsName(arch);
+  const here = providerArchName(arch);
   const found = new Map<string, Problem>();
   for (const { cloud, machineTypes } of requests) {
     const type = await loadCloudType(cloud);
@@ -39,7 +39,7 @@ export async function foreignMachines(
     if (type.value.architectureOf === undefined) continue;
     for (const machineType of machineTypes) {
       const theirs = type.value.architectureOf(machineType);
-      if (theirs !== here) found.set(`${cloud} ${machineType}`, otherProcessor(cloud, machineType, theirs, here));
+      if (theirs !== here) found.set(`${cloud} ${machineType}`, otherArchitecture(cloud, machineType, theirs, here));
     }
   }
   return [...found.values()];

@@ -3,10 +3,10 @@
 
 import { InvalidArgumentError, Option } from 'commander';
 import type { ExitName } from '../../base/errors.ts';
-import { baselineName, type ShelfFlags, shelfOption } from './baseline-shelf.ts';
+import { type BaselineStoreFlags, baselineName, baselinesOption } from './baseline-shelf.ts';
 import { underHeading } from './finish.ts';
 
-export interface GateFlags extends ShelfFlags {
+export interface GateFlags extends BaselineStoreFlags {
   readonly baseline?: string;
   readonly maxWorse?: number;
   readonly budget?: readonly string[];
@@ -37,7 +37,7 @@ export const hasBudget = ({ maxWorse, budget }: GateFlags): boolean => maxWorse 
 export const gateOptions = (): readonly Option[] =>
   underHeading('Regression options:', [
     new Option('--baseline <name>', 'compare the run with this baseline (see quilt-swarm baseline save)').argParser(baselineName),
-    shelfOption(),
+    baselinesOption(),
     new Option(
       '--max-worse <percent>',
       'exit 99 if the p95 latency or failure rate of a request regresses by more than this, e.g. 10%',

@@ -5,16 +5,16 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { renderVerdicts } from '../../../tools/scoreboard/comparison.ts';
 import { columns, errLines, isTty, write } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { secretsAmong } from '../../base/secrets.ts';
+import { secretValuesOf } from '../../base/secrets.ts';
 import { type Budget, parseBudget, parseBudgets } from '../../report/compare-budget.ts';
-import { judgeBudgets } from '../../report/compare-judge.ts';
+import { evaluateBudgets } from '../../report/compare-judge.ts';
 import { type ComparedRun, compareRuns, gateIntervals, scenarioNotes } from '../../report/compare-runs.ts';
 import { runWithoutSecrets } from '../../report/compare-secrets.ts';
-import type { JudgedRun } from '../../report/page/compare-page.ts';
-import { hiddenIn, hiderOf } from '../../report/secrets.ts';
+import type { EvaluatedRun } from '../../report/page/compare-page.ts';
+import { createRunRedactor, redactStrings } from '../../report/secrets.ts';
 import { planWarning, requestPairs } from '../../report/view/run-pairs.ts';
 import { loadEndpointTypes } from '../../runtime/registry.ts';
-import { withShelf } from './baseline-shelf.ts';
+import { withBaselineStore } from './baseline-shelf.ts';
 import { readBaseline, readRun } from './compared-run.ts';
 import { finishWithProblems } from './finish.ts';
 import type { GateFlags, RunGate, RunGateFlags } from './gate-flags.ts';
@@ -34,43 +34,43 @@ export const allOf = <T>(results: readonly Result<T>[]): Result<readonly T[]> =>
   return problems.length > 0 ? fail(...problems) : ok(results.flatMap((each) => (each.ok ? [each.value] : [])));
 };
 
-export interface Allowance {
+export interface RegressionLimits {
   readonly budgets: readonly Budget[];
   readonly worseMax: number | null;
 }
 
-export function readAllowance({ budget = [], maxWorse }: GateFlags): Result<Allowance> {
+export function readRegressionLimits({ budget = [], maxWorse }: GateFlags): Result<RegressionLimits> {
   const budgets = allOf(budget.map(readBudgets));
   return budgets.ok ? ok({ budgets: budgets.value.flat(), worseMax: maxWorse ?? null }) : budgets;
 }
 
 /** `base` is already redacted. The other runs are redacted here, as are budgets that name their requests. */
-export async function judgeRuns(
+export async function evaluateRuns(
   base: ComparedRun,
   others: readonly ComparedRun[],
-  allowance: Allowance,
+  limits: RegressionLimits,
   secrets: readonly string[] = [],
-): Promise<Result<readonly JudgedRun[]>> {
-  const isGate = allowance.budgets.length > 0 || allowance.worseMax !== null;
+): Promise<Result<readonly EvaluatedRun[]>> {
+  const isGate = limits.budgets.length > 0 || limits.worseMax !== null;
   const types = isGate ? [...(await loadEndpointTypes()).values()] : [];
-  const judged: JudgedRun[] = [];
+  const evaluated: EvaluatedRun[] = [];
   for (const recorded of others) {
     const other = runWithoutSecrets(recorded, secrets);
-    const allowed = hiddenIn(allowance, hiderOf(recorded.summary, secrets));
+    const allowed = redactStrings(limits, createRunRedactor(recorded.summary, secrets));
     const [first, second] = [base.summary, other.summary];
     const pairs = requestPairs(first, second);
     const ofWindows = { intervals: gateIntervals(base, other), aggregates: [base.aggregate, other.aggregate] };
-    const budget = isGate ? judgeBudgets({ ...allowed, first, second, pairs, types, ...ofWindows }) : ok(null);
+    const budget = isGate ? evaluateBudgets({ ...allowed, first, second, pairs, types, ...ofWindows }) : ok(null);
     if (!budget.ok)
       return fail(...scenarioNotes(base, other).map((message): Problem => ({ code: 'QUILT_BASELINE', message })), ...budget.problems);
-    judged.push({
+    evaluated.push({
       ...other,
       budget: budget.value,
       comparison: compareRuns(base, other, others.length),
       warning: planWarning(first, second),
     });
   }
-  return ok(judged);
+  return ok(evaluated);
 }
 
 /** Validates the baseline and budgets before the run, so that a mistake does not waste one. A run that fails anyway keeps its exit code. */
@@ -78,24 +78,24 @@ export async function openRunGate(scenario: string, flags: RunGateFlags): Promis
   const { baseline } = flags;
   if (baseline === undefined)
     return fail({ code: 'QUILT_BUDGET', message: 'a budget needs a run to compare with', hint: 'add --baseline NAME' });
-  const allowance = readAllowance(flags);
-  if (!allowance.ok) return allowance;
-  const first = await withShelf(flags, scenario, (shelf) => readBaseline(shelf, baseline));
+  const limits = readRegressionLimits(flags);
+  if (!limits.ok) return limits;
+  const first = await withBaselineStore(flags, scenario, (baselines) => readBaseline(baselines, baseline));
   if (!first.ok) return first;
-  const tried = await judgeRuns(runWithoutSecrets(first.value, []), [first.value], allowance.value);
+  const tried = await evaluateRuns(runWithoutSecrets(first.value, []), [first.value], limits.value);
   if (!tried.ok) return tried;
   return ok(async (exit, folder) => {
     const second = await readRun(folder, flags);
-    const secrets = secretsAmong(flags.variable);
+    const secrets = secretValuesOf(flags.variable);
     const base = runWithoutSecrets(first.value, secrets);
-    const judged = second.ok ? await judgeRuns(base, [{ ...second.value, label: 'this run' }], allowance.value, secrets) : second;
-    if (!judged.ok) {
-      finishWithProblems(judged.problems);
+    const evaluated = second.ok ? await evaluateRuns(base, [{ ...second.value, label: 'this run' }], limits.value, secrets) : second;
+    if (!evaluated.ok) {
+      finishWithProblems(evaluated.problems);
       return exit === 'pass' ? 'badConfiguration' : exit;
     }
-    const { comparison, budget, warning } = judged.value[0]!;
+    const { comparison, budget, warning } = evaluated.value[0]!;
     const notes = warning === null ? comparison.notes : [warning, ...comparison.notes];
-    const format = { color: wantsColor(flags.color), columns: columns(), isEndless: !isTty() };
+    const format = { color: wantsColor(flags.color), columns: columns(), isUnlimitedWidth: !isTty() };
     const text = renderVerdicts(first.value.label, { ...comparison, notes }, budget, format).join('\n');
     if (flags.json) errLines(text);
     else write(`${text}\n`);

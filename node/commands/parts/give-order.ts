@@ -5,18 +5,18 @@ import { Option } from 'commander';
 import { loadIdentity } from '../../adapters/identity.ts';
 import { fail, type Problem, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
-import type { Order } from '../../core/messages.ts';
+import type { OperatorCommand } from '../../core/messages.ts';
 import type { StatusView } from '../../runtime/node-status.ts';
-import { askFor, type ControlTarget, findTarget } from './control-client.ts';
-import { loadOperatorKey, orderText, sign } from './operator.ts';
+import { type ControlTarget, findTarget, queryNode } from './control-client.ts';
+import { encodeSignedCommand, loadOperatorKey, signOperatorCommand } from './operator.ts';
 
 export const keyOption = (): Option =>
   new Option('--key <file>', 'operator key, which authorizes control of the run (default: from the run folder)').env('QUILT_OPERATOR_KEY');
 
-export async function sendOrder(
+export async function sendOperatorCommand(
   target: ControlTarget,
   keyPath: string | undefined,
-  makeOrder: (status: StatusView) => Result<Order>,
+  buildCommand: (status: StatusView) => Result<OperatorCommand>,
 ): Promise<Result<StatusView>> {
   const key =
     keyPath === undefined && target.folder !== null
@@ -25,11 +25,14 @@ export async function sendOrder(
         ? NO_KEY
         : loadIdentity(keyPath);
   if (!key.ok) return key;
-  const status = await askFor<StatusView>(target, { ask: 'status' });
+  const status = await queryNode<StatusView>(target, { ask: 'status' });
   if (!status.ok) return status;
-  const order = makeOrder(status.value);
+  const order = buildCommand(status.value);
   if (!order.ok) return order;
-  const sent = await askFor<null>(target, { ask: 'order', order: orderText(sign(status.value.swarmId, key.value, order.value)) });
+  const sent = await queryNode<null>(target, {
+    ask: 'order',
+    order: encodeSignedCommand(signOperatorCommand(status.value.swarmId, key.value, order.value)),
+  });
   return sent.ok ? status : sent;
 }
 
@@ -40,15 +43,15 @@ const NO_KEY = fail({
 });
 
 /** Returns the swarm's status at the time when the command was accepted. */
-export async function giveOrder(
+export async function sendOperatorCommandTo(
   where: string | undefined,
   keyPath: string | undefined,
-  makeOrder: (status: StatusView) => Result<Order>,
+  buildCommand: (status: StatusView) => Result<OperatorCommand>,
 ): Promise<Result<StatusView>> {
   const target = await findTarget(where);
   if (!target.ok) return target;
   try {
-    return await sendOrder(target.value, keyPath, makeOrder);
+    return await sendOperatorCommand(target.value, keyPath, buildCommand);
   } finally {
     await target.value.close();
   }
@@ -59,7 +62,7 @@ export const silenceText = (silentMs: number): string =>
   `this node has had no contact with a coordinator for ${Math.round(silentMs / 1000)} s`;
 
 /** The command would reach the other nodes late, and a gradual change would take effect abruptly. */
-export const cutOff = (silentMs: number): Problem => ({
+export const noCoordinatorProblem = (silentMs: number): Problem => ({
   code: 'QUILT_NO_COORDINATOR',
   message: `${silenceText(silentMs)}, so the command cannot be executed now`,
   hint: 'try again when quilt-swarm status shows a coordinator, or use another node',

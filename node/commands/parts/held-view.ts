@@ -3,15 +3,15 @@
 
 import { hostOf, hostPortOf } from '../../base/host-port.ts';
 import type { NodeId } from '../../core/messages.ts';
-import { connectionsOf, connectionsPerWorker, type HeldAtPlaces, WORKERS_MAX, workersToHold } from '../../plan/held-connections.ts';
+import { connectionsOf, connectionsPerWorker, type HeldConnectionsByUrl, WORKERS_MAX, workersToHold } from '../../plan/held-connections.ts';
 import type { Plan, Shard } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { addressesToward, isLoopback, portsPerAddress } from '../../websocket/source-addresses.ts';
 
 /** Fewer connections fit into one worker and one address on any system. */
-const WORTH_SAYING = 500;
+const CONNECTIONS_SHOWN_MIN = 500;
 
-export interface HeldPorts {
+export interface PortDemand {
   readonly target: string;
   /** Ports needed on one machine. */
   readonly needed: number;
@@ -22,25 +22,31 @@ export interface HeldPorts {
   readonly isSpread: boolean;
 }
 
-export interface HeldPlan {
+export interface ConnectionsPlan {
   readonly connections: number;
   readonly openFilesMax: number;
   /** Workers on the node that needs the most. */
   readonly workers: number;
-  readonly ports: readonly HeldPorts[];
+  readonly ports: readonly PortDemand[];
 }
 
-export interface HeldInit {
+export interface ConnectionsPlanOptions {
   readonly scenario: ValidScenario;
   readonly plan: Plan;
   readonly owners: readonly (NodeId | null)[];
   /** True if all nodes share this machine's ports. Otherwise each has one address, as cloud instances do. */
-  readonly isHere: boolean;
+  readonly isLocal: boolean;
   readonly openFilesMax: number;
 }
 
 /** Returns null if there are too few connections to matter. */
-export async function heldPlan({ scenario, plan, owners, isHere, openFilesMax }: HeldInit): Promise<HeldPlan | null> {
+export async function planConnections({
+  scenario,
+  plan,
+  owners,
+  isLocal,
+  openFilesMax,
+}: ConnectionsPlanOptions): Promise<ConnectionsPlan | null> {
   const nodes = [...new Set(owners)].filter((node) => node !== null);
   // Unplaced shards are spread over the nodes instead of counting as an extra node.
   const held = plan.shards.map((shard) => ({
@@ -49,7 +55,7 @@ export async function heldPlan({ scenario, plan, owners, isHere, openFilesMax }:
     count: connectionsOf(scenario, shard),
   }));
   const connections = held.reduce((sum, { count }) => sum + count, 0);
-  if (connections < WORTH_SAYING) return null;
+  if (connections < CONNECTIONS_SHOWN_MIN) return null;
   const machines = [...new Set(held.map(({ node }) => node))].map((node) => held.filter((each) => each.node === node));
   const workers = machines.map((each) =>
     workersToHold(
@@ -57,26 +63,32 @@ export async function heldPlan({ scenario, plan, owners, isHere, openFilesMax }:
       connectionsPerWorker(openFilesMax),
     ),
   );
-  const needed = new Map<string, Towards>();
-  for (const machine of isHere ? [held] : machines) {
-    for (const [key, towards] of towardsOf(scenario, machine)) if (towards.count > (needed.get(key)?.count ?? 0)) needed.set(key, towards);
+  const needed = new Map<string, TargetConnections>();
+  for (const machine of isLocal ? [held] : machines) {
+    for (const [key, towards] of connectionsByTarget(scenario, machine))
+      if (towards.count > (needed.get(key)?.count ?? 0)) needed.set(key, towards);
   }
-  const many = [...needed.values()].filter(({ count }) => count >= WORTH_SAYING);
-  return { connections, openFilesMax, workers: Math.max(...workers), ports: await Promise.all(many.map((each) => portsFor(each, isHere))) };
+  const many = [...needed.values()].filter(({ count }) => count >= CONNECTIONS_SHOWN_MIN);
+  return {
+    connections,
+    openFilesMax,
+    workers: Math.max(...workers),
+    ports: await Promise.all(many.map((each) => portsFor(each, isLocal))),
+  };
 }
 
 /** Connections of one machine to one target. */
-interface Towards {
+interface TargetConnections {
   readonly target: string;
   readonly isSpread: boolean;
   count: number;
 }
 
-function towardsOf({ groups }: ValidScenario, held: readonly { readonly shard: Shard }[]): Map<string, Towards> {
-  const found = new Map<string, Towards>();
+function connectionsByTarget({ groups }: ValidScenario, held: readonly { readonly shard: Shard }[]): Map<string, TargetConnections> {
+  const found = new Map<string, TargetConnections>();
   for (const { shard } of held) {
     const group = groups[shard.groupIndex];
-    const connections: HeldAtPlaces | null = group?.connections ?? null;
+    const connections: HeldConnectionsByUrl | null = group?.connections ?? null;
     if (connections === null) continue;
     const first = group?.targets.find((url) => hostPortOf(url) !== null) ?? '';
     for (const { url, each, areSpread } of connections.places ?? [{ ...connections, url: first }]) {
@@ -93,7 +105,7 @@ function towardsOf({ groups }: ValidScenario, held: readonly { readonly shard: S
   return found;
 }
 
-async function portsFor({ target, isSpread, count }: Towards, isHere: boolean): Promise<HeldPorts> {
+async function portsFor({ target, isSpread, count }: TargetConnections, isHere: boolean): Promise<PortDemand> {
   const host = hostOf(target);
   const each = portsPerAddress();
   // IPv6 has one loopback address only.
@@ -108,21 +120,23 @@ async function portsFor({ target, isSpread, count }: Towards, isHere: boolean): 
   return { target, isSpread, needed: count, there: each * addresses, addresses };
 }
 
-const words = (count: number): string => count.toLocaleString('en');
+const formatCount = (count: number): string => count.toLocaleString('en');
 
-export function heldLines({ connections, openFilesMax, workers, ports }: HeldPlan): string[] {
+export function connectionsPlanLines({ connections, openFilesMax, workers, ports }: ConnectionsPlan): string[] {
   const each =
-    openFilesMax === Number.POSITIVE_INFINITY ? '' : `, ${words(connectionsPerWorker(openFilesMax))} each (ulimit -n ${openFilesMax})`;
+    openFilesMax === Number.POSITIVE_INFINITY
+      ? ''
+      : `, ${formatCount(connectionsPerWorker(openFilesMax))} each (ulimit -n ${openFilesMax})`;
   const enough = workers <= WORKERS_MAX ? '' : ': NOT ENOUGH, raise ulimit -n or use more nodes';
-  const byWorkers = `${words(Math.min(workers, WORKERS_MAX))} ${workers === 1 ? 'worker' : 'workers'} per node${each}`;
-  const lines = [`connections ${words(connections)} held at the peak, by ${byWorkers}${enough}`];
+  const byWorkers = `${formatCount(Math.min(workers, WORKERS_MAX))} ${workers === 1 ? 'worker' : 'workers'} per node${each}`;
+  const lines = [`connections ${formatCount(connections)} held at the peak, by ${byWorkers}${enough}`];
   for (const { target, needed, there, addresses, isSpread } of ports) {
     const from = addresses === 1 ? 'one address' : `${addresses} addresses`;
-    const remedy = isSpread ? 'add addresses to the interface' : 'widen net.ipv4.ip_local_port_range';
-    const enough = there >= needed ? '' : `: NOT ENOUGH, ${remedy} or use more machines`;
-    const has = there === Number.POSITIVE_INFINITY ? 'as many as needed' : `${words(there)} on ${from}`;
+    const hint = isSpread ? 'add addresses to the interface' : 'widen net.ipv4.ip_local_port_range';
+    const enough = there >= needed ? '' : `: NOT ENOUGH, ${hint} or use more machines`;
+    const has = there === Number.POSITIVE_INFINITY ? 'as many as needed' : `${formatCount(there)} on ${from}`;
     const isSum = isSpread && ports.some((other) => other.target === target && !other.isSpread);
-    lines.push(`ports       ${words(needed)} needed${isSum ? ' with the listeners' : ''} to ${target}, ${has}${enough}`);
+    lines.push(`ports       ${formatCount(needed)} needed${isSum ? ' with the listeners' : ''} to ${target}, ${has}${enough}`);
   }
   return lines;
 }

@@ -3,21 +3,21 @@
 
 import type { FleetComponents } from '../../../bootstrap/fleet-record.ts';
 import { err } from '../../adapters/terminal.ts';
-import { createPatience } from './machines-end.ts';
+import { createTeardownWait } from './machines-end.ts';
 import { onSignals } from './signals.ts';
 
-export interface HeldLaunch {
+export interface LaunchInterrupts {
   /** Aborts at the first interrupt. */
   readonly signal: AbortSignal;
   /** Resolves when the launcher stops waiting for the rollback. */
-  readonly isLeft: Promise<null>;
+  readonly abandoned: Promise<null>;
   /** Stops handling signals, so that the run can take over. */
-  isOver(): void;
+  release(): void;
 }
 
-export function holdLaunch(sleep: FleetComponents['sleep']): HeldLaunch {
+export function handleLaunchInterrupts(sleep: FleetComponents['sleep']): LaunchInterrupts {
   const interrupt = new AbortController();
-  const patience = createPatience(sleep);
+  const patience = createTeardownWait(sleep);
   let interrupts = 0;
   let isLaunching = true;
   onSignals(() => {
@@ -27,12 +27,12 @@ export function holdLaunch(sleep: FleetComponents['sleep']): HeldLaunch {
     else err(interrupts === 2 ? 'still terminating; interrupt again to exit' : 'leaving');
     interrupt.abort();
     patience.begin();
-    if (interrupts > 2) patience.lose();
+    if (interrupts > 2) patience.giveUp();
   });
   return {
     signal: interrupt.signal,
-    isLeft: patience.isOver.then(() => null),
-    isOver() {
+    abandoned: patience.expired.then(() => null),
+    release() {
       isLaunching = false;
     },
   };

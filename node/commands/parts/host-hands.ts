@@ -4,14 +4,14 @@
 import { join, resolve } from 'node:path';
 import { environmentVariable } from '../../adapters/environment.ts';
 import type { Result } from '../../base/errors.ts';
-import type { Host } from '../../faults/fault.ts';
-import type { Hands } from '../../goblin/hands.ts';
+import type { HostProbe } from '../../faults/fault.ts';
+import type { FaultExecutor } from '../../goblin/hands.ts';
 import { loadFaultTypes } from '../../runtime/fault-registry.ts';
 import type { ScoutFile } from '../../scout/allow-file.ts';
-import { openHands } from '../../scout/hands.ts';
-import { Journal } from '../../scout/journal.ts';
-import { healLeftovers, type Leftover } from '../../scout/leftovers.ts';
-import { hostOf } from '../../scout/machine.ts';
+import { createScoutExecutor } from '../../scout/hands.ts';
+import { FaultJournal } from '../../scout/journal.ts';
+import { healLeftovers, type LeftoverFault } from '../../scout/leftovers.ts';
+import { hostProbeOf } from '../../scout/machine.ts';
 import { stateFolder } from './state-folder.ts';
 import { thisMachine } from './this-machine.ts';
 
@@ -21,15 +21,15 @@ export function journalFolder(): string {
   return environmentVariable('QUILT_JOURNAL') ?? join(state ?? '/var/lib/quilt-swarm', 'faults');
 }
 
-export const openHostHands = (file: ScoutFile, folder = journalFolder()): Hands =>
-  openHands({ file, journal: new Journal(resolve(folder)), machine: thisMachine(), loadTypes: loadFaultTypes });
+export const openHostFaultExecutor = (file: ScoutFile, folder = journalFolder()): FaultExecutor =>
+  createScoutExecutor({ file, journal: new FaultJournal(resolve(folder)), machine: thisMachine(), loadTypes: loadFaultTypes });
 
 /** Also reverts faults that are still active. */
-export const healHost = (folder = journalFolder()): Promise<Result<Leftover[]>> =>
-  healLeftovers(new Journal(resolve(folder)), thisMachine(), 'all');
+export const healHost = (folder = journalFolder()): Promise<Result<LeftoverFault[]>> =>
+  healLeftovers(new FaultJournal(resolve(folder)), thisMachine(), 'all');
 
 /** Reverts only faults that have lost their watchdog or scout. */
-export const healHostLeftovers = (folder = journalFolder()): Promise<Result<Leftover[]>> =>
-  healLeftovers(new Journal(resolve(folder)), thisMachine(), 'orphans');
+export const healHostLeftovers = (folder = journalFolder()): Promise<Result<LeftoverFault[]>> =>
+  healLeftovers(new FaultJournal(resolve(folder)), thisMachine(), 'orphans');
 
-export const lookAtHost = (): Host => hostOf(thisMachine());
+export const inspectHost = (): HostProbe => hostProbeOf(thisMachine());

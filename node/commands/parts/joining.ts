@@ -3,14 +3,14 @@
 
 import { founderOf, type Ticket } from '../../../bootstrap/ticket.ts';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
-import { environmentVariable, forgetVariable } from '../../adapters/environment.ts';
+import { environmentVariable, unsetVariable } from '../../adapters/environment.ts';
 import { err } from '../../adapters/terminal.ts';
-import { exitWords, fail, type Problem, type Result } from '../../base/errors.ts';
+import { describeExit, fail, type Problem, type Result } from '../../base/errors.ts';
 import type { NodeExit } from '../../runtime/node-contract.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import type { ComposedNode, ComposeInit } from './compose-node.ts';
-import { programVersion, SOURCES } from './program-version.ts';
-import { ticketIn } from './ticket-in.ts';
+import { programVersion, SOURCES_SUFFIX } from './program-version.ts';
+import { readTicketArgument } from './ticket-in.ts';
 
 /** Returns the node settings that a ticket determines. */
 export function settingsOf(
@@ -21,29 +21,29 @@ export function settingsOf(
 > {
   const { swarmId, swarmKey, operatorKey, expectNodes, witnesses, isLedBySeed, minNodes, coordinatorTimeoutMs, joinWithinMs, seeds } =
     ticket;
-  const extent = { expectNodes, witnesses, isLedBySeed, minNodes, coordinatorTimeoutMs };
-  return { swarm: { swarmId, swarmKey, operatorKey }, ...extent, founder: founderOf(ticket), seeds, formMsMax: joinWithinMs };
+  const size = { expectNodes, witnesses, isLedBySeed, minNodes, coordinatorTimeoutMs };
+  return { swarm: { swarmId, swarmKey, operatorKey }, ...size, founder: founderOf(ticket), seeds, formMsMax: joinWithinMs };
 }
 
-export function readTicket(argument: string | undefined, verb: 'join' | 'scout'): Result<Ticket> {
+export function readTicket(argument: string | undefined, commandName: 'join' | 'scout'): Result<Ticket> {
   const given = argument ?? environmentVariable('QUILT_TICKET');
   // Keep the swarm key from workers and from the programs that a scenario starts.
-  forgetVariable('QUILT_TICKET');
+  unsetVariable('QUILT_TICKET');
   if (given === undefined) {
-    const hint = `use quilt-swarm ${verb} TICKET or ${verb} @FILE, or set QUILT_TICKET`;
+    const hint = `use quilt-swarm ${commandName} TICKET or ${commandName} @FILE, or set QUILT_TICKET`;
     return fail({ code: 'QUILT_TICKET_MISSING', message: 'a ticket is required', hint });
   }
-  const ticket = ticketIn(given);
-  const other = ticket.ok ? otherProgram(ticket.value.program) : null;
+  const ticket = readTicketArgument(given);
+  const other = ticket.ok ? checkProgramVersion(ticket.value.program) : null;
   return other === null ? ticket : fail(other);
 }
 
 /** Each node computes the plan independently, so all must run the same program. A run from the sources only gets a warning. */
-function otherProgram(wanted: string): Problem | null {
+function checkProgramVersion(wanted: string): Problem | null {
   const own = programVersion();
   if (own === wanted) return null;
   const message = `this program is ${own}, but the swarm runs ${wanted}`;
-  if (own.endsWith(SOURCES) || wanted.endsWith(SOURCES)) {
+  if (own.endsWith(SOURCES_SUFFIX) || wanted.endsWith(SOURCES_SUFFIX)) {
     err(`${message}: they must be built from the same sources`);
     return null;
   }
@@ -60,25 +60,25 @@ const WATCH_MS = 500;
  * Reports when the swarm is reached, and until then the reason why not. Otherwise a wrong key or a dead seed would look
  * like a slow start.
  */
-export function watchJoining({ seedState }: ComposedNode, swarmId: string): { sayLeft(left: NodeExit): void } {
+export function watchJoining({ seedState }: ComposedNode, swarmId: string): { reportLeft(left: NodeExit): void } {
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
-  let said = '';
+  let lastMessage = '';
   let isJoined = false;
   let cancel = (): void => {};
-  const look = (): void => {
+  const poll = (): void => {
     const { connected, problem } = seedState();
     isJoined ||= connected;
     if (isJoined) return err(`connected to swarm ${swarmId}`);
-    if (problem !== null && problem.message !== said) err(`not connected yet: ${problem.message}  (${problem.hint ?? 'retrying'})`);
-    said = problem?.message ?? said;
-    cancel = clock.after(WATCH_MS, look);
+    if (problem !== null && problem.message !== lastMessage) err(`not connected yet: ${problem.message}  (${problem.hint ?? 'retrying'})`);
+    lastMessage = problem?.message ?? lastMessage;
+    cancel = clock.after(WATCH_MS, poll);
   };
-  look();
+  poll();
   return {
-    sayLeft({ exit, message }) {
+    reportLeft({ exit, message }) {
       cancel();
       const problem = isJoined ? null : seedState().problem;
-      err(`left: ${problem === null ? message : `no seed of the swarm was ever reached: ${problem.message}`} (${exitWords(exit)})`);
+      err(`left: ${problem === null ? message : `no seed of the swarm was ever reached: ${problem.message}`} (${describeExit(exit)})`);
     },
   };
 }

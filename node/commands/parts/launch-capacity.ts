@@ -66,7 +66,7 @@ function describe({ constraints, millicores }: Demand): string {
 }
 
 /** Returns the reason why the plan cannot fit on these instances, or null if it may fit. */
-export function misfitOf(plan: Plan, load: readonly LaunchRequest[]): string | null {
+export function capacityShortfall(plan: Plan, load: readonly LaunchRequest[]): string | null {
   const needed = instancesNeeded(plan, suppliesOf(load));
   return typeof needed === 'number' ? null : describe(needed);
 }

@@ -7,24 +7,24 @@ import type { Instance } from '../../../bootstrap/cloud.ts';
 import { majorityOf } from '../../../bootstrap/committee-placement.ts';
 import { uploadProgram, uploadStart } from '../../../bootstrap/committee-upload.ts';
 import { cloudOf, type FleetComponents, type FleetPart, isAlive } from '../../../bootstrap/fleet-record.ts';
-import type { MachineRequest } from '../../../bootstrap/launch-request.ts';
+import type { InstanceRequest } from '../../../bootstrap/launch-request.ts';
 import type { ProgramBundle } from '../../../bootstrap/program-bundle.ts';
 import { type Identity, makeIdentity } from '../../adapters/identity.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { type LaunchHost, parseHost } from './launch-host.ts';
-import { countOf } from './launch-layout.ts';
-import { commonBoot, LOOPBACK, type OrderContext, orderOf, userDataOf } from './launch-orders.ts';
+import { instanceCountOf } from './launch-layout.ts';
+import { commonBoot, type LaunchRequestContext, LOOPBACK, toCloudLaunchRequest, userDataOf } from './launch-orders.ts';
 import { BUNDLE_PORT, freeLoopbackPorts } from './launch-ports.ts';
 import { consoleCommands } from './missing-machines.ts';
 
 /** Each member is a separate launch request, because it has its own keys. */
-export interface Member extends FleetPart {
+export interface CommitteeMember extends FleetPart {
   readonly uploadKey: string;
   readonly identity: Identity;
 }
 
 /** A member that has the program. */
-export interface ReadyMember extends Member {
+export interface ReadyMember extends CommitteeMember {
   readonly instance: Instance;
   readonly host: LaunchHost;
 }
@@ -36,14 +36,14 @@ const JOIN_MS_MAX = 120_000;
 const RETRY_MS = { local: 100, remote: 3000 };
 
 /** `context.lifeMs` is the committee's lifetime. `waitMs` is the time limit for the instances to boot and receive the program. */
-export async function committeeOrders(
-  context: OrderContext,
-  committee: readonly MachineRequest[],
+export async function committeeRequests(
+  context: LaunchRequestContext,
+  committee: readonly InstanceRequest[],
   { bundlePort = BUNDLE_PORT, waitMs }: { readonly bundlePort?: number | undefined; readonly waitMs: number },
-): Promise<Result<Member[]>> {
-  const requests = committee.flatMap((request) => Array<MachineRequest>(request.count).fill({ ...request, count: 1 }));
+): Promise<Result<CommitteeMember[]>> {
+  const requests = committee.flatMap((request) => Array<InstanceRequest>(request.count).fill({ ...request, count: 1 }));
   const localPorts = await freeLoopbackPorts(2 * requests.filter(({ cloud }) => cloud === 'local').length);
-  const members: Member[] = [];
+  const members: CommitteeMember[] = [];
   for (const [index, request] of requests.entries()) {
     const isLocal = request.cloud === 'local';
     const [meshPort = 0, port = 0] = isLocal ? localPorts.splice(0, 2) : [context.flags.meshPort, bundlePort];
@@ -54,14 +54,14 @@ export async function committeeOrders(
       committee: { uploadKey, host, port, waitS: Math.ceil((waitMs + JOIN_MS_MAX) / 1000) },
     });
     if (!userData.ok) return userData;
-    const order = { ...orderOf(request, `c${index}`, { ...context, userData: userData.value }), meshPort, bundlePort: port };
-    members.push({ cloud: request.cloud, order, uploadKey, identity: makeIdentity() });
+    const order = { ...toCloudLaunchRequest(request, `c${index}`, { ...context, userData: userData.value }), meshPort, bundlePort: port };
+    members.push({ cloud: request.cloud, request: order, uploadKey, identity: makeIdentity() });
   }
   return ok(members);
 }
 
 export interface CommitteeRun {
-  readonly fleet: Pick<FleetComponents, 'clouds' | 'sleep' | 'wallNowMs' | 'say'>;
+  readonly fleet: Pick<FleetComponents, 'clouds' | 'sleep' | 'wallNowMs' | 'onProgress'>;
   /** The planned size, from which the majority is computed. */
   readonly size: number;
   readonly signal: AbortSignal;
@@ -79,7 +79,7 @@ interface Step<Each, Value> {
 }
 
 /** Repeats a step for each member until all have completed it, a majority is out of reach, or the time is up. */
-async function forMajority<Each extends Member, Value>(
+async function forMajority<Each extends CommitteeMember, Value>(
   { fleet, size, signal }: CommitteeRun,
   members: readonly Each[],
   step: Step<Each, Value>,
@@ -110,37 +110,37 @@ async function forMajority<Each extends Member, Value>(
     return fail({ code: 'QUILT_LAUNCH_INTERRUPTED', message: 'the launch was interrupted while its committee was starting' });
   const missing = members
     .filter((member) => !values.has(member))
-    .map((member) => `${member.cloud} ${member.order.region}: ${reasons.get(member) ?? 'still in progress'}`);
+    .map((member) => `${member.cloud} ${member.request.region}: ${reasons.get(member) ?? 'still in progress'}`);
   const summary = `${values.size} of ${size} committee instances ${step.outcome}`;
   if (values.size < majorityOf(size)) {
     const message = `${summary}, but the run needs ${majorityOf(size)} (${missing.join('; ')})`;
     return fail({ code: 'QUILT_LAUNCH_SHORT', message, hint: step.hint } satisfies Problem);
   }
-  if (missing.length > 0) fleet.say?.(`${summary}; the launch continues without the others (${missing.join('; ')})`);
+  if (missing.length > 0) fleet.onProgress?.(`${summary}; the launch continues without the others (${missing.join('; ')})`);
   return ok(members.flatMap((member) => values.get(member) ?? []));
 }
 
-const targetOf = ({ host, order, uploadKey }: Omit<ReadyMember, 'instance'>) => ({
-  host: host.inUrl.replace(/^\[|\]$/g, ''),
-  port: order.bundlePort ?? 0,
+const targetOf = ({ host, request, uploadKey }: Omit<ReadyMember, 'instance'>) => ({
+  host: host.urlHost.replace(/^\[|\]$/g, ''),
+  port: request.bundlePort ?? 0,
   uploadKey,
 });
 
-const addressOf = ({ host, order }: ReadyMember): string => `${host.inMesh}/tcp/${order.meshPort}`;
+const addressOf = ({ host, request }: ReadyMember): string => `${host.multiaddrPrefix}/tcp/${request.meshPort}`;
 export const seedAddressOf = (member: ReadyMember): string => `${addressOf(member)}/p2p/${member.identity.nodeId}`;
 
 /** Uploads the program to each member whose instance was created, as soon as it has booted. Fails with QUILT_LAUNCH_SHORT. */
 export function uploadToCommittee(
   run: CommitteeRun,
-  members: readonly Member[],
+  members: readonly CommitteeMember[],
   { instances, bundle, waitMs }: { readonly instances: readonly Instance[]; readonly bundle: ProgramBundle; readonly waitMs: number },
 ): Promise<Result<ReadyMember[]>> {
   const created = members.flatMap((member) =>
-    instances.filter(({ orderId }) => orderId === member.order.orderId).map((instance) => ({ ...member, instance })),
+    instances.filter(({ orderId }) => orderId === member.request.orderId).map((instance) => ({ ...member, instance })),
   );
   const consoles = consoleCommands(created.map(({ cloud, instance }) => ({ ...instance, cloud })));
   const hints = [
-    `this machine must be able to connect to TCP port ${members[0]?.order.bundlePort} of the instances`,
+    `this machine must be able to connect to TCP port ${members[0]?.request.bundlePort} of the instances`,
     'a slow upload needs a longer --join-within',
     'on a private network, add --reserve-addresses, or use --committee 0 with --host',
     ...consoles.map((command) => `see ${command}`),
@@ -150,31 +150,31 @@ export function uploadToCommittee(
     hint: hints.join('; '),
     limitMs: waitMs,
     async attempt(member, signal) {
-      const listed = await cloudOf(run.fleet, member.cloud).list({ region: member.order.region, runId: member.order.runId });
+      const listed = await cloudOf(run.fleet, member.cloud).list({ region: member.request.region, runId: member.request.runId });
       const instance = (listed.ok ? listed.value.find(({ id }) => id === member.instance.id) : undefined) ?? member.instance;
       if (!isAlive(instance)) return { reason: `${instance.id} terminated while booting`, isFinal: true };
       const host = parseHost(instance.publicAddress ?? instance.privateAddress ?? '');
       if (host === null) return { reason: `${instance.id} has no address` };
       const reason = await uploadProgram(targetOf({ ...member, host }), bundle, signal);
-      return reason === null ? { value: { ...member, instance, host } } : { reason: `${host.inUrl}: ${reason}` };
+      return reason === null ? { value: { ...member, instance, host } } : { reason: `${host.urlHost}: ${reason}` };
     },
   });
 }
 
 /** Sorts the members by proximity to a request's instances: the same region first, then the same provider. */
-function nearestFirst(members: readonly ReadyMember[], { cloud, region }: MachineRequest): ReadyMember[] {
-  const distanceOf = (member: ReadyMember): number => (member.cloud === cloud ? Number(member.order.region !== region) : 2);
+function nearestFirst(members: readonly ReadyMember[], { cloud, region }: InstanceRequest): ReadyMember[] {
+  const distanceOf = (member: ReadyMember): number => (member.cloud === cloud ? Number(member.request.region !== region) : 2);
   return members.toSorted((one, other) => distanceOf(one) - distanceOf(other));
 }
 
-export const originsFor = (members: readonly ReadyMember[], request: MachineRequest): string[] =>
-  nearestFirst(members, request).map(({ host, order }) => `http://${host.inUrl}:${order.bundlePort}`);
+export const originsFor = (members: readonly ReadyMember[], request: InstanceRequest): string[] =>
+  nearestFirst(members, request).map(({ host, request }) => `http://${host.urlHost}:${request.bundlePort}`);
 
-export interface JoinInit {
+export interface CommitteeJoinOptions {
   readonly ticket: string;
   /** The path under which the members serve the program. */
   readonly token: string;
-  readonly load: readonly MachineRequest[];
+  readonly load: readonly InstanceRequest[];
   readonly hasJoined: (nodeId: string) => boolean;
 }
 
@@ -182,24 +182,24 @@ export interface JoinInit {
 export function joinCommittee(
   run: CommitteeRun,
   members: readonly ReadyMember[],
-  { ticket, token, load, hasJoined }: JoinInit,
+  { ticket, token, load, hasJoined }: CommitteeJoinOptions,
 ): Promise<Result<ReadyMember[]>> {
   const started = new Set<ReadyMember>();
   return forMajority<ReadyMember, ReadyMember>(run, members, {
     outcome: 'joined the swarm',
-    hint: `this machine must be able to connect to TCP port ${members[0]?.order.meshPort} of the instances`,
+    hint: `this machine must be able to connect to TCP port ${members[0]?.request.meshPort} of the instances`,
     limitMs: JOIN_MS_MAX,
     async attempt(member, signal) {
       const { identity, host } = member;
       if (hasJoined(identity.nodeId)) return { value: member };
       if (!started.has(member)) {
-        const machines = countOf(load.filter((request) => nearestFirst(members, request)[0] === member));
+        const machines = instanceCountOf(load.filter((request) => nearestFirst(members, request)[0] === member));
         const start = { ticket, token, machines, nodeSeed: Buffer.from(identity.seed).toString('hex'), announce: addressOf(member) };
         const reason = await uploadStart(targetOf(member), start, signal);
-        if (reason !== null) return { reason: `${host.inUrl}: ${reason}` };
+        if (reason !== null) return { reason: `${host.urlHost}: ${reason}` };
         started.add(member);
       }
-      return { reason: `${host.inUrl} has the ticket, but its node could not be reached` };
+      return { reason: `${host.urlHost} has the ticket, but its node could not be reached` };
     },
   });
 }

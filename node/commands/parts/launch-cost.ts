@@ -6,15 +6,22 @@
 // set so that the worst case stays within it, and the coordinator ends the run when the nodes' measured spending
 // approaches it (node/report/spending.ts).
 
-import type { MachineRequest } from '../../../bootstrap/launch-request.ts';
-import { type CostEstimate, type CostQuestion, estimateCost, lifeWithinS, machineRate, refusedByCost } from '../../../bootstrap/prices.ts';
+import type { InstanceRequest } from '../../../bootstrap/launch-request.ts';
+import {
+  type CostEstimate,
+  type CostInput,
+  checkCostLimit,
+  estimateCost,
+  instanceRate,
+  lifetimeWithinBudgetS,
+} from '../../../bootstrap/prices.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
-import { askLine } from '../../adapters/keyboard.ts';
+import { promptLine } from '../../adapters/keyboard.ts';
 import { err } from '../../adapters/terminal.ts';
 import type { Problem } from '../../base/errors.ts';
 import { DEFAULT_TIMING } from '../../core/config.ts';
 import type { Plan } from '../../plan/plan-types.ts';
-import { curve } from '../../plan/planned.ts';
+import { plannedCurve } from '../../plan/planned.ts';
 import { UPLINK_BPS_DEFAULT, type ValidScenario } from '../../plan/scenario-types.ts';
 import { formatDuration, formatUsd } from '../../report/units.ts';
 import { JOIN_WITHIN_MS_DEFAULT } from './node-options.ts';
@@ -68,7 +75,7 @@ interface MeanTraffic {
 }
 
 function meanTraffic({ scenario, plan }: LaunchedPlan): MeanTraffic {
-  const groups = curve(scenario, plan.durationMs, CURVE_SAMPLES).groups.map(({ active }, index) => ({
+  const groups = plannedCurve(scenario, plan.durationMs, CURVE_SAMPLES).groups.map(({ active }, index) => ({
     mean: active.reduce((sum, count) => sum + count, 0) / Math.max(1, active.length),
     bps: scenario.groups[index]?.uplinkBps ?? null,
     name: scenario.groups[index]?.name ?? '',
@@ -89,7 +96,7 @@ function meanTraffic({ scenario, plan }: LaunchedPlan): MeanTraffic {
 
 export function costOfLaunch(
   planned: LaunchedPlan,
-  requests: readonly MachineRequest[],
+  requests: readonly InstanceRequest[],
   hasReserved: boolean,
   { joinWithinMs = JOIN_WITHIN_MS_DEFAULT, wallMsMax = planned.scenario.deadlineMs, maxCostUsd }: LaunchLimits = {},
 ): LaunchCost {
@@ -101,16 +108,16 @@ export function costOfLaunch(
   const lateS = (Math.max(runMs, joinWithinMs + loadMs + AFTER_MS) + TIMER_LATE_MS) / 1000;
   const lifeMsMax = joinWithinMs + wallMsMax + END_SLACK_MS;
   const committeeExtraMs = requests.some(({ isCommittee }) => isCommittee) ? joinWithinMs + DEFAULT_TIMING.observerWaitMs : 0;
-  const orders = requests.map((request) => ({ cloud: request.cloud, order: { ...request, address: addressOf(hasReserved) } }));
-  const rates = orders.map((order) => machineRate(tables, order));
+  const orders = requests.map((request) => ({ cloud: request.cloud, request: { ...request, address: addressOf(hasReserved) } }));
+  const rates = orders.map((order) => instanceRate(tables, order));
   // Load is distributed by cores. An instance of unknown size counts as one core.
-  const weights = orders.map(({ order }, index) => (order.isSeed ? 0 : order.count * (rates[index]?.vcpus ?? 1)));
+  const weights = orders.map(({ request }, index) => (request.isSeed ? 0 : request.count * (rates[index]?.vcpus ?? 1)));
   const weightAll = weights.reduce((sum, weight) => sum + weight, 0);
-  const questions = orders.map(
-    (order, index): CostQuestion => ({
+  const inputs = orders.map(
+    (order, index): CostInput => ({
       ...order,
-      runS: (runMs + (order.order.isCommittee ? Math.min(BEFORE_MS, joinWithinMs) : 0)) / 1000,
-      extraS: order.order.isCommittee ? committeeExtraMs / 1000 : 0,
+      runS: (runMs + (order.request.isCommittee ? Math.min(BEFORE_MS, joinWithinMs) : 0)) / 1000,
+      extraS: order.request.isCommittee ? committeeExtraMs / 1000 : 0,
       lateS,
       sendS: Math.min(durationMs, wallMsMax) / 1000,
       egressBps,
@@ -118,28 +125,28 @@ export function costOfLaunch(
     }),
   );
   const paidSMax = (lifeMsMax + TIMER_LATE_MS) / 1000;
-  const withinS = maxCostUsd === undefined ? paidSMax : lifeWithinS(tables, questions, { usdMax: maxCostUsd, lifeSMax: paidSMax });
+  const withinS = maxCostUsd === undefined ? paidSMax : lifetimeWithinBudgetS(tables, inputs, { usdMax: maxCostUsd, lifeSMax: paidSMax });
   // A limit that does not even cover the run is rejected later, and does not shorten the lifetime.
   const paidS = withinS < lateS ? paidSMax : withinS;
   const estimate = estimateCost(
     tables,
-    questions.map((question) => ({ ...question, lifeS: paidS })),
+    inputs.map((question) => ({ ...question, lifeS: paidS })),
     wallNowMs(),
   );
-  const unsaid = unknown.length === 0 ? [] : [`traffic of ${unknown.join(', ')}, which cannot be predicted`];
+  const unknownTraffic = unknown.length === 0 ? [] : [`traffic of ${unknown.join(', ')}, which cannot be predicted`];
   return {
-    estimate: { ...estimate, excluded: [...estimate.excluded, ...(isFree(estimate) ? [] : unsaid)] },
+    estimate: { ...estimate, excluded: [...estimate.excluded, ...(isFree(estimate) ? [] : unknownTraffic)] },
     runMs,
     lifeMs: Math.max(0, paidS * 1000 - TIMER_LATE_MS),
     committeeExtraMs,
     egressBps: guessedBps,
-    usdPerHour: orders.reduce((sum, { order }, index) => sum + order.count * (rates[index]?.usdPerHourMax ?? 0), 0),
+    usdPerHour: orders.reduce((sum, { request }, index) => sum + request.count * (rates[index]?.usdPerHourMax ?? 0), 0),
   };
 }
 
 /** Returns the `join` arguments that give a node the price of its instance. */
-export function priceFlags(request: MachineRequest, hasReserved: boolean, paidSinceWallMs: number): string[] {
-  const rate = machineRate(currentPrices(), { cloud: request.cloud, order: { ...request, address: addressOf(hasReserved) } });
+export function priceFlags(request: InstanceRequest, hasReserved: boolean, paidSinceWallMs: number): string[] {
+  const rate = instanceRate(currentPrices(), { cloud: request.cloud, request: { ...request, address: addressOf(hasReserved) } });
   if (rate === null) return [];
   const flags = [
     ['--usd-per-hour', rate.usdPerHour],
@@ -194,13 +201,13 @@ const isFree = ({ lines, totalUsd, missing }: CostEstimate): boolean =>
   totalUsd === 0 && missing.length === 0 && lines.every(({ worstUsd }) => worstUsd === 0);
 
 /** Shows the estimate and prompts for confirmation. Returns the reasons why the launch must not start. */
-export async function agreeToCost(
+export async function confirmCost(
   cost: LaunchCost,
   flags: { readonly yes?: boolean; readonly maxCost?: number },
 ): Promise<readonly Problem[]> {
   const { estimate } = cost;
   if (flags.maxCost !== undefined) {
-    const refused = refusedByCost(estimate, flags.maxCost);
+    const refused = checkCostLimit(estimate, flags.maxCost);
     if (refused.length > 0) {
       if (estimate.expectedUsd !== null) for (const line of costLines(cost)) err(line);
       return refused;
@@ -209,7 +216,7 @@ export async function agreeToCost(
   if (isFree(estimate)) return [];
   for (const line of costLines(cost)) err(line);
   if (flags.yes === true) return [];
-  const answer = await askLine('launch these instances? [y/N] ');
+  const answer = await promptLine('launch these instances? [y/N] ');
   if (answer === null) {
     const message = 'this launch costs money, and there is no terminal to confirm it';
     return [{ code: 'QUILT_COST_AGREE', message, hint: 'add --yes, preferably with --max-cost' }];

@@ -7,12 +7,12 @@ import { InvalidArgumentError } from 'commander';
 
 export interface LaunchHost {
   /** The host as written in a URL, with brackets around an IPv6 address. */
-  readonly inUrl: string;
+  readonly urlHost: string;
   /** The host as a multiaddr prefix. */
-  readonly inMesh: string;
+  readonly multiaddrPrefix: string;
   /** The wildcard listen address of the same IP family, and the same as a multiaddr. */
-  readonly anywhere: '0.0.0.0' | '::';
-  readonly anywhereInMesh: '/ip4/0.0.0.0' | '/ip6/::';
+  readonly listenHost: '0.0.0.0' | '::';
+  readonly listenMultiaddrPrefix: '/ip4/0.0.0.0' | '/ip6/::';
   /** True for an address that points each machine to itself. */
   readonly isLoopback: boolean;
 }
@@ -26,9 +26,10 @@ export function parseHost(text: string): LaunchHost | null {
   const isV6 = isIP(bare) === 6 && !bare.includes('%');
   if (!isV6 && (bare !== text || !NAME.test(text))) return null;
   const isLoopback = LOOPBACK.test(bare);
-  if (isV6) return { inUrl: `[${bare}]`, inMesh: `/ip6/${bare}`, anywhere: '::', anywhereInMesh: '/ip6/::', isLoopback };
-  const inMesh = `/${isIP(text) === 4 ? 'ip4' : 'dns'}/${text}`;
-  return { inUrl: text, inMesh, anywhere: '0.0.0.0', anywhereInMesh: '/ip4/0.0.0.0', isLoopback };
+  if (isV6)
+    return { urlHost: `[${bare}]`, multiaddrPrefix: `/ip6/${bare}`, listenHost: '::', listenMultiaddrPrefix: '/ip6/::', isLoopback };
+  const multiaddrPrefix = `/${isIP(text) === 4 ? 'ip4' : 'dns'}/${text}`;
+  return { urlHost: text, multiaddrPrefix, listenHost: '0.0.0.0', listenMultiaddrPrefix: '/ip4/0.0.0.0', isLoopback };
 }
 
 /** Argument parser for Commander. */
@@ -40,5 +41,5 @@ export function hostArgument(text: string): LaunchHost {
   );
 }
 
-export const loopbackWarning = ({ inUrl }: LaunchHost): string =>
-  `--host ${inUrl} is a loopback address: without a tunnel, cloud instances cannot reach this computer`;
+export const loopbackWarning = ({ urlHost }: LaunchHost): string =>
+  `--host ${urlHost} is a loopback address: without a tunnel, cloud instances cannot reach this computer`;

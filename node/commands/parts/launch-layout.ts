@@ -4,7 +4,7 @@
 
 import { InvalidArgumentError, Option } from 'commander';
 import { concentrationWarning, placeCommittee } from '../../../bootstrap/committee-placement.ts';
-import { INSTANCES_MAX, type LaunchRequest, type MachineRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
+import { INSTANCES_MAX, type InstanceRequest, type LaunchRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
 import { vcpusOf } from '../../../bootstrap/prices.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { estimateDiskBytes } from '../../report/disk-estimate.ts';
@@ -26,9 +26,9 @@ export interface LayoutFlags {
   readonly isLedBySeed?: boolean;
 }
 
-export interface Layout {
+export interface LaunchLayout {
   /** The load instances come first. */
-  readonly requests: readonly MachineRequest[];
+  readonly requests: readonly InstanceRequest[];
   /** Counts load instances only. */
   readonly minNodes: number;
 }
@@ -40,13 +40,13 @@ const COMMITTEE_SIZE_DEFAULT = 5;
 /** A voter of a large swarm keeps two threads busy, and needs headroom to renew its lease on time. */
 const VOTER_VCPUS = { small: 2, large: 4 };
 
-export const countOf = (requests: readonly LaunchRequest[]): number => requests.reduce((sum, { count }) => sum + count, 0);
-export const committeeOf = (requests: readonly MachineRequest[]): MachineRequest[] => requests.filter(({ isCommittee }) => isCommittee);
-export const loadOf = (requests: readonly MachineRequest[]): MachineRequest[] => requests.filter(({ isSeed }) => !isSeed);
+export const instanceCountOf = (requests: readonly LaunchRequest[]): number => requests.reduce((sum, { count }) => sum + count, 0);
+export const committeeOf = (requests: readonly InstanceRequest[]): InstanceRequest[] => requests.filter(({ isCommittee }) => isCommittee);
+export const loadOf = (requests: readonly InstanceRequest[]): InstanceRequest[] => requests.filter(({ isSeed }) => !isSeed);
 export const mayBeSpot = ({ markets }: LaunchRequest): boolean => markets.includes('spot');
 
 /** Whether any instance runs on another computer. */
-export const isFar = (requests: readonly LaunchRequest[]): boolean => requests.some(({ cloud }) => cloud !== 'local');
+export const hasRemoteInstances = (requests: readonly LaunchRequest[]): boolean => requests.some(({ cloud }) => cloud !== 'local');
 
 function committeeArgument(text: string): number {
   if (['0', ...COMMITTEE_SIZES.map(String)].includes(text)) return Number(text);
@@ -68,17 +68,17 @@ export const layoutOptions = (): Option[] => [
 ];
 
 /** Fails with QUILT_LAUNCH_REQUEST, QUILT_COMMITTEE or QUILT_MIN_NODES. */
-export function layOut(planned: LaunchedPlan, load: readonly LaunchRequest[], flags: LayoutFlags): Result<Layout> {
+export function planLayout(planned: LaunchedPlan, load: readonly LaunchRequest[], flags: LayoutFlags): Result<LaunchLayout> {
   const { seedOn = [] } = flags;
   const named = seedOn.length === 0 ? ok([]) : parseLaunchRequests(seedOn);
   const seeds = named.ok ? seedsFor(load, named.value, flags) : named;
-  const minNodes = resolveMinNodes(flags.minNodes, countOf(load));
+  const minNodes = resolveMinNodes(flags.minNodes, instanceCountOf(load));
   const tooFew = minNodes.ok && flags.minNodes !== undefined ? minNodesProblem(planned.plan, load, minNodes.value) : null;
   if (!seeds.ok || !minNodes.ok || tooFew !== null)
     return fail(...[seeds, minNodes].flatMap((result) => (result.ok ? [] : result.problems)), ...(tooFew === null ? [] : [tooFew]));
   const requests = [...load.map((request) => ({ ...request, isSeed: false })), ...seeds.value];
   // The launcher's node is a member too.
-  if (countOf(committeeOf(requests)) > 0 && countOf(requests) >= INSTANCES_MAX)
+  if (instanceCountOf(committeeOf(requests)) > 0 && instanceCountOf(requests) >= INSTANCES_MAX)
     return unplaceable(
       `a swarm has at most ${INSTANCES_MAX} nodes, including the committee and this machine`,
       'use fewer, larger instances',
@@ -89,20 +89,22 @@ export function layOut(planned: LaunchedPlan, load: readonly LaunchRequest[], fl
 const unplaceable = (reason: string, hint: string): Result<never> =>
   fail({ code: 'QUILT_COMMITTEE', message: `the committee cannot be placed: ${reason}`, hint });
 
-function seedsFor(load: readonly LaunchRequest[], named: readonly LaunchRequest[], flags: LayoutFlags): Result<MachineRequest[]> {
-  const isLarge = countOf(load) > LARGE_LAUNCH;
+function seedsFor(load: readonly LaunchRequest[], named: readonly LaunchRequest[], flags: LayoutFlags): Result<InstanceRequest[]> {
+  const isLarge = instanceCountOf(load) > LARGE_LAUNCH;
   const committee =
-    named.length > 0 ? placedByHand(load, named, flags.committee) : placed(load, flags.committee ?? COMMITTEE_SIZE_DEFAULT, isLarge);
+    named.length > 0
+      ? placeManually(load, named, flags.committee)
+      : placeAutomatically(load, flags.committee ?? COMMITTEE_SIZE_DEFAULT, isLarge);
   // With --host, the instances connect to this machine, which may be unable to reach them on a private network.
-  const isDefault = committee.ok && flags.host === undefined && (isLarge || (named.length > 0 && isFar([...load, ...named])));
+  const isDefault = committee.ok && flags.host === undefined && (isLarge || (named.length > 0 && hasRemoteInstances([...load, ...named])));
   const isWanted = flags.committee === undefined ? isDefault : flags.committee > 0;
   if (!isWanted) return ok(named.map((request) => ({ ...request, isSeed: true })));
   return committee.ok ? ok(committee.value.map((request) => ({ ...request, isSeed: true, isCommittee: true }))) : committee;
 }
 
 /** Other instances cannot reach a local one, and ssh hosts are not created on demand, so neither is chosen automatically. */
-function placed(load: readonly LaunchRequest[], size: number, isLarge: boolean): Result<readonly LaunchRequest[]> {
-  const eligible = isFar(load) ? load.filter(({ cloud }) => currentPrices().get(cloud)?.isOwn !== true) : load;
+function placeAutomatically(load: readonly LaunchRequest[], size: number, isLarge: boolean): Result<readonly LaunchRequest[]> {
+  const eligible = hasRemoteInstances(load) ? load.filter(({ cloud }) => currentPrices().get(cloud)?.isOwn !== true) : load;
   if (eligible.length === 0)
     return unplaceable(
       'the launch has no provider that creates instances',
@@ -111,8 +113,8 @@ function placed(load: readonly LaunchRequest[], size: number, isLarge: boolean):
   return ok(placeCommittee({ load: eligible, size, vcpusMin: VOTER_VCPUS[isLarge ? 'large' : 'small'], tables: currentPrices() }));
 }
 
-function placedByHand(load: readonly LaunchRequest[], named: readonly LaunchRequest[], size?: number): Result<readonly LaunchRequest[]> {
-  const count = countOf(named);
+function placeManually(load: readonly LaunchRequest[], named: readonly LaunchRequest[], size?: number): Result<readonly LaunchRequest[]> {
+  const count = instanceCountOf(named);
   if (count !== (size ?? count) || !COMMITTEE_SIZES.includes(count))
     return unplaceable(
       `--committee is ${size}, but --seed-on names ${plural(count, 'instance')}`,
@@ -120,7 +122,7 @@ function placedByHand(load: readonly LaunchRequest[], named: readonly LaunchRequ
     );
   if (named.some(mayBeSpot))
     return unplaceable('--seed-on names spot instances, which can be reclaimed together', 'remove @spot from --seed-on');
-  if (isFar([...load, ...named]) && named.some(({ cloud }) => cloud === 'local'))
+  if (hasRemoteInstances([...load, ...named]) && named.some(({ cloud }) => cloud === 'local'))
     return unplaceable('remote instances cannot reach a local one', 'name instances of another provider with --seed-on');
   return ok(named);
 }
@@ -130,12 +132,13 @@ const DATA_GB_FREE = 2;
 /** Number of load instances per request that get a voter's disk, so that they can replace a lost committee member. */
 const STANDBYS_MAX = 3;
 
-const spaceFor = (bytes: number): Pick<MachineRequest, 'dataGB'> => (bytes <= DATA_GB_FREE * 1e9 ? {} : { dataGB: Math.ceil(bytes / 1e9) });
+const spaceFor = (bytes: number): Pick<InstanceRequest, 'dataGB'> =>
+  bytes <= DATA_GB_FREE * 1e9 ? {} : { dataGB: Math.ceil(bytes / 1e9) };
 
 /** A voter stores the history of the whole run. Giving that much disk to hundreds of load instances would exceed most quotas. */
-function withDisks({ scenario, plan }: LaunchedPlan, requests: readonly MachineRequest[], flags: LayoutFlags): MachineRequest[] {
+function withDisks({ scenario, plan }: LaunchedPlan, requests: readonly InstanceRequest[], flags: LayoutFlags): InstanceRequest[] {
   const { loadNodeBytes, voterBytes } = estimateDiskBytes({
-    nodes: countOf(loadOf(requests)),
+    nodes: instanceCountOf(loadOf(requests)),
     durationMs: Math.min(plan.durationMs + plan.gracefulStopMs, flags.maxWall ?? scenario.deadlineMs),
     groups: scenario.groups.length,
     hasArtifactStore: flags.artifacts !== undefined,
@@ -153,11 +156,11 @@ function withDisks({ scenario, plan }: LaunchedPlan, requests: readonly MachineR
   });
 }
 
-function diskLine(requests: readonly MachineRequest[]): string[] {
+function diskLine(requests: readonly InstanceRequest[]): string[] {
   const sized = [...Map.groupBy(requests, ({ dataGB = 0 }) => dataGB)]
     .filter(([dataGB]) => dataGB > 0)
     .sort(([one], [other]) => other - one);
-  const sizes = sized.map(([dataGB, some]) => `${dataGB} GB on ${plural(countOf(some), 'instance')}`);
+  const sizes = sized.map(([dataGB, some]) => `${dataGB} GB on ${plural(instanceCountOf(some), 'instance')}`);
   return sizes.length === 0 ? [] : [`disks       room for the run's data: ${sizes.join(', ')}`];
 }
 
@@ -172,9 +175,9 @@ export function unsizedTypes(requests: readonly LaunchRequest[]): string[] {
 export const unsizedText = (types: readonly string[]): string => `the number of cores of ${types.join(', ')} is unknown`;
 
 /** Returns the lines that `plan` and `launch` print about the layout, above the cost. */
-export function layoutLines({ requests, minNodes }: Layout): string[] {
+export function layoutLines({ requests, minNodes }: LaunchLayout): string[] {
   const committee = committeeOf(requests);
-  const loadCount = countOf(loadOf(requests));
+  const loadCount = instanceCountOf(loadOf(requests));
   const members = committee.map(({ count, cloud, region, machineTypes }) => `${count} x ${cloud} ${region} ${machineTypes.join(',')}`);
   const warning = concentrationWarning(committee);
   const unsized = unsizedTypes(loadOf(requests));

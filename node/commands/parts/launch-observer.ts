@@ -8,18 +8,18 @@ import { majorityOf } from '../../../bootstrap/committee-placement.ts';
 import {
   cloudOf,
   type FleetComponents,
-  type FleetMachine,
-  type FleetPlace,
   type FleetRecord,
+  type FleetRegion,
   isAlive,
+  type RecordedInstance,
 } from '../../../bootstrap/fleet-record.ts';
 import { err } from '../../adapters/terminal.ts';
-import { words } from '../../base/shell-words.ts';
+import { shellJoin } from '../../base/shell-words.ts';
 import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
 import type { StatusView } from '../../runtime/node-status.ts';
 import { RUN_FILES, writeSummaryTo } from '../../runtime/run-folder.ts';
 import type { Seed } from './compose-seed.ts';
-import type { MadeNodes } from './conduct-run.ts';
+import type { ManagedNodes } from './conduct-run.ts';
 import { type OpenFlags, openRun } from './open-run.ts';
 import { summaryText } from './run-report.ts';
 
@@ -39,10 +39,10 @@ export async function isConfirmedForming(node: Pick<NodeProcess, 'control'>): Pr
   return status?.isCoordinator === true && status.phase === 'forming';
 }
 
-interface EndWatch {
+interface RunEndWatch {
   readonly fleet: Pick<FleetComponents, 'clouds' | 'sleep' | 'wallNowMs'>;
   readonly record: FleetRecord;
-  readonly committee: readonly FleetMachine[];
+  readonly committee: readonly RecordedInstance[];
   /** While the launcher's node has a peer, the run has not ended and no provider is polled. */
   readonly isConnected: () => boolean;
   readonly isCancelled: () => boolean;
@@ -52,24 +52,27 @@ interface EndWatch {
 
 const MISSED = 'the run ended while this machine was out of contact';
 
-const isIn = (place: FleetPlace, { cloud, region }: FleetMachine): boolean => place.cloud === cloud && place.region === region;
+const isIn = (location: FleetRegion, { cloud, region }: RecordedInstance): boolean =>
+  location.cloud === cloud && location.region === region;
 
 /** Queries the providers about the run. `isOnline` means that at least one region of the committee responded. */
-async function askProviders({ fleet, record: { runId, places }, committee }: EndWatch) {
+async function queryProviders({ fleet, record: { runId, places }, committee }: RunEndWatch) {
   const lists = await Promise.all(places.map(({ cloud, region }) => cloudOf(fleet, cloud).list({ region, runId })));
-  const answered = places.flatMap((place, index) => {
+  const responded = places.flatMap((location, index) => {
     const listed = lists[index];
-    return listed?.ok ? { place, alive: new Set(listed.value.filter(isAlive).map(({ id }) => id)) } : [];
+    return listed?.ok ? { place: location, alive: new Set(listed.value.filter(isAlive).map(({ id }) => id)) } : [];
   });
   return {
-    isOnline: answered.some(({ place }) => committee.some((member) => isIn(place, member))),
-    areAllGone: answered.length === places.length && answered.every(({ alive }) => alive.size === 0),
-    membersGone: committee.filter((member) => answered.some(({ place, alive }) => isIn(place, member) && !alive.has(member.id))).length,
+    isOnline: responded.some(({ place: location }) => committee.some((member) => isIn(location, member))),
+    areAllGone: responded.length === places.length && responded.every(({ alive }) => alive.size === 0),
+    membersGone: committee.filter((member) =>
+      responded.some(({ place: location, alive }) => isIn(location, member) && !alive.has(member.id)),
+    ).length,
   };
 }
 
 /** Resolves to the reason why the run counts as ended, or to null if the wait is canceled. */
-async function awaitRunOver(watch: EndWatch): Promise<string | null> {
+async function awaitRunOver(watch: RunEndWatch): Promise<string | null> {
   const { fleet, record, committee, isConnected, isCancelled, warn } = watch;
   const pollMs = POLL_MS[record.places.every(({ cloud }) => cloud === 'local') ? 'local' : 'remote'];
   let silentPolls = 0;
@@ -81,7 +84,7 @@ async function awaitRunOver(watch: EndWatch): Promise<string | null> {
       continue;
     }
     if (fleet.wallNowMs() >= record.expiresWallMs) return MISSED;
-    const { isOnline, areAllGone, membersGone } = await askProviders(watch);
+    const { isOnline, areAllGone, membersGone } = await queryProviders(watch);
     if (isCancelled()) return null;
     if (areAllGone) return 'all instances terminated before a report reached this machine';
     silentPolls = isOnline && !isConnected() ? silentPolls + 1 : 0;
@@ -91,18 +94,18 @@ async function awaitRunOver(watch: EndWatch): Promise<string | null> {
   }
 }
 
-export interface ObserveInit extends Pick<EndWatch, 'fleet' | 'record' | 'committee'> {
+export interface ObserveInit extends Pick<RunEndWatch, 'fleet' | 'record' | 'committee'> {
   readonly seed: Pick<Seed, 'node' | 'seedState'>;
   readonly flags: OpenFlags & { readonly artifacts?: string };
   readonly runFolder: string;
 }
 
-export interface Observer extends Required<Pick<MadeNodes, 'watch' | 'resolveEnd'>> {
+export interface RunObserver extends Required<Pick<ManagedNodes, 'watch' | 'resolveEnd'>> {
   /** Stops waiting for the instances to terminate on their own, because the launcher is ending the run. */
   cancel(): void;
 }
 
-export function observeRun({ seed, fleet, record, committee, flags, runFolder }: ObserveInit): Observer {
+export function observeRun({ seed, fleet, record, committee, flags, runFolder }: ObserveInit): RunObserver {
   const { node } = seed;
   const cancelled = Promise.withResolvers<null>();
   let isCancelled = false;
@@ -120,8 +123,8 @@ export function observeRun({ seed, fleet, record, committee, flags, runFolder }:
   let isKnownOver = false;
   return {
     cancel,
-    watch(say, giveUp) {
-      warn = say;
+    watch(print, giveUp) {
+      warn = print;
       void over.then((message) => {
         isKnownOver = message !== null;
         if (message !== null && !hasLeft && node.status().phase !== 'sealed') giveUp({ exit: 'quorumLost', message });
@@ -150,7 +153,7 @@ export function observeRun({ seed, fleet, record, committee, flags, runFolder }:
       };
       if (flags.artifacts === undefined)
         return withoutReport(`${reason}; use --artifacts to keep the measurements after the instances terminate`);
-      const again = words('quilt-swarm', 'report', `${flags.artifacts}#${record.runId}`);
+      const again = shellJoin('quilt-swarm', 'report', `${flags.artifacts}#${record.runId}`);
       const stored = await openRun(flags.artifacts, { ...flags, of: record.runId });
       if (!stored.ok) return withoutReport(`${reason}, and ${stored.problems[0]?.message}; try again with ${again}`);
       err(`${reason}; the report is from the artifact store: ${again}`);

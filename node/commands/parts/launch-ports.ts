@@ -16,12 +16,12 @@ const PAIRS = 10;
 const PAIR = 2;
 const ANYWHERE = '0.0.0.0';
 
-export interface AskedPorts {
+export interface RequestedPorts {
   /** Ports from the flags. Undefined selects a free one. */
   readonly meshPort?: number;
   readonly bundlePort?: number;
   /** Whether the instances run on other computers. */
-  readonly isFar: boolean;
+  readonly isRemote: boolean;
 }
 
 export interface ServedProgram {
@@ -58,16 +58,16 @@ export async function freeLoopbackPorts(count: number): Promise<number[]> {
 }
 
 /** Fails with QUILT_BUNDLE_PORT. */
-export async function serveProgram(bundle: Omit<BundleServerInit, 'port'>, asked: AskedPorts): Promise<Result<ServedProgram>> {
-  const { meshPort, bundlePort, isFar } = asked;
-  const pairs = isFar ? Array.from({ length: PAIRS }, (_, index) => index * PAIR) : [0];
-  const isFixed = !isFar || bundlePort !== undefined;
+export async function serveProgram(bundle: Omit<BundleServerInit, 'port'>, requested: RequestedPorts): Promise<Result<ServedProgram>> {
+  const { meshPort, bundlePort, isRemote } = requested;
+  const pairs = isRemote ? Array.from({ length: PAIRS }, (_, index) => index * PAIR) : [0];
+  const isFixed = !isRemote || bundlePort !== undefined;
   for (const next of pairs) {
-    const mesh = meshPort ?? (isFar ? MESH_PORT + next : 0);
-    const port = bundlePort ?? (isFar ? BUNDLE_PORT + next : 0);
+    const mesh = meshPort ?? (isRemote ? MESH_PORT + next : 0);
+    const port = bundlePort ?? (isRemote ? BUNDLE_PORT + next : 0);
     const isNamed = meshPort !== undefined && bundlePort !== undefined;
     if (mesh === port && port !== 0 && !isNamed) continue;
-    if (isFar && meshPort === undefined && !(await isFree(mesh, bundle.host))) continue;
+    if (isRemote && meshPort === undefined && !(await isFree(mesh, bundle.host))) continue;
     const served = await serveBundle({ ...bundle, port });
     if (served.ok) return ok({ server: served.value, meshPort: mesh });
     if (isFixed) return served;
@@ -76,7 +76,7 @@ export async function serveProgram(bundle: Omit<BundleServerInit, 'port'>, asked
 }
 
 /** Returns the line that lists the ports to open, with the reason if they differ from the defaults. */
-export function portsLine(host: string, mesh: number, bundle: number, { meshPort, bundlePort }: Omit<AskedPorts, 'isFar'>): string {
+export function portsLine(host: string, mesh: number, bundle: number, { meshPort, bundlePort }: Omit<RequestedPorts, 'isRemote'>): string {
   const isNext = meshPort === undefined && bundlePort === undefined && mesh !== MESH_PORT;
   const why = isNext ? `; ${MESH_PORT} or ${BUNDLE_PORT} is already in use` : '';
   return `instances download the program from ${host}:${bundle} and join at ${host}:${mesh}: both must be open (TCP)${why}`;
@@ -88,14 +88,14 @@ export async function portsFinding(): Promise<CloudFinding> {
   const addresses = Object.values(networkInterfaces()).flatMap((all = []) =>
     all.flatMap(({ family, address }) => (family === 'IPv4' ? address : [])),
   );
-  const isBehind = !addresses.some(isPublic);
+  const isBehindNat = !addresses.some(isPublic);
   for (let next = 0; next < PAIRS * PAIR; next += PAIR) {
     const ports = [MESH_PORT + next, BUNDLE_PORT + next];
     const free = await Promise.all(ports.map((port) => isFree(port, ANYWHERE)));
     if (free.includes(false)) continue;
     const taken = next === 0 ? '' : `${MESH_PORT} or ${BUNDLE_PORT} is already in use; `;
-    const way = isBehind ? 'this computer has no public address, so a router must forward both' : 'the firewall must allow both';
-    return { name, isOk: true, detail: `${taken}instances reach --host on TCP ${ports.join(' and ')}, which are free: ${way}` };
+    const advice = isBehindNat ? 'this computer has no public address, so a router must forward both' : 'the firewall must allow both';
+    return { name, isOk: true, detail: `${taken}instances reach --host on TCP ${ports.join(' and ')}, which are free: ${advice}` };
   }
   return { name, isOk: false, detail: NO_PORTS.message, remedy: NO_PORTS.hint };
 }

@@ -1,7 +1,7 @@
 // Records in the launch journal when a run no longer depends on its launcher. Until then, `reap` terminates the
 // instances of a dead launcher, because their run can never start.
 
-import { writeAgain } from '../../../bootstrap/fleet.ts';
+import { updateFleetRecord } from '../../../bootstrap/fleet.ts';
 import type { FleetComponents, FleetJournal, FleetRecord } from '../../../bootstrap/fleet-record.ts';
 import type { Phase } from '../../core/messages.ts';
 
@@ -14,7 +14,7 @@ export interface Takeover {
   watch(phase: () => Phase, isCancelled: () => boolean): Promise<boolean>;
 }
 
-export function createTakeover({ journal: base, sleep, say }: Pick<FleetComponents, 'journal' | 'sleep' | 'say'>): Takeover {
+export function createTakeover({ journal: base, sleep, onProgress }: Pick<FleetComponents, 'journal' | 'sleep' | 'onProgress'>): Takeover {
   let latest: FleetRecord | null = null;
   let hasTakenOver = false;
   const journal: FleetJournal = {
@@ -22,7 +22,7 @@ export function createTakeover({ journal: base, sleep, say }: Pick<FleetComponen
       latest = record;
       base.write(hasTakenOver ? { ...record, outlivesLauncher: true } : record);
     },
-    forget: (runId) => base.forget(runId),
+    remove: (runId) => base.remove(runId),
   };
   return {
     journal,
@@ -30,7 +30,7 @@ export function createTakeover({ journal: base, sleep, say }: Pick<FleetComponen
       // An observer leaves the roster to its successor, so a roster proves that the committee leads and has the scenario.
       while (!isCancelled() && phase() === 'forming') await sleep(POLL_MS);
       hasTakenOver = !isCancelled() && phase() !== 'sealed';
-      if (hasTakenOver && latest !== null) writeAgain({ journal, say }, latest);
+      if (hasTakenOver && latest !== null) updateFleetRecord({ journal, onProgress }, latest);
       return hasTakenOver;
     },
   };

@@ -1,22 +1,22 @@
 // Types for the flags of `launch` and for its state before it creates anything.
 
 import type { ExitName } from '../../base/errors.ts';
-import type { ArtifactsChoice } from '../../runtime/node-artifacts.ts';
-import type { OutputsChoice } from '../../runtime/node-outputs.ts';
+import type { ArtifactsOptions } from '../../runtime/node-artifacts.ts';
+import type { OutputsOptions } from '../../runtime/node-outputs.ts';
 import type { OpenClouds } from './clouds.ts';
-import type { ConductInit } from './conduct-run.ts';
+import type { DriveRunOptions } from './conduct-run.ts';
 import type { OpenConsole } from './console-flags.ts';
 import type { Extras } from './extras.ts';
 import type { GateFlags, RunGate } from './gate-flags.ts';
 import type { LaunchCost, LaunchedPlan } from './launch-cost.ts';
 import type { LaunchHost } from './launch-host.ts';
-import type { Layout } from './launch-layout.ts';
-import type { MachineFlags } from './machine-mix.ts';
+import type { LaunchLayout } from './launch-layout.ts';
+import type { InstanceFlags } from './machine-mix.ts';
 import type { PreparedRun } from './prepare-run.ts';
 import type { RunFlags } from './run-flags.ts';
 import type { SwarmFlags } from './swarm-options.ts';
 
-export interface WrittenFlags extends RunFlags, MachineFlags, GateFlags, SwarmFlags {
+export interface RawLaunchFlags extends RunFlags, InstanceFlags, GateFlags, SwarmFlags {
   readonly host?: LaunchHost;
   readonly meshPort?: number;
   readonly bundlePort?: number;
@@ -29,31 +29,31 @@ export interface WrittenFlags extends RunFlags, MachineFlags, GateFlags, SwarmFl
   readonly runFolder: string;
 }
 
-export interface Flags extends WrittenFlags {
+export interface LaunchFlags extends RawLaunchFlags {
   readonly meshPort: number;
 }
 
 /** A run whose load this process controls, as a search does. The seed then coordinates for the whole run. */
-export interface Steered {
+export interface ControlledRun {
   readonly prepared: PreparedRun;
   /** The highest load that the run may reach, for which the cost is confirmed. */
-  readonly atMost: LaunchedPlan;
-  readonly conduct: (init: ConductInit) => Promise<ExitName>;
+  readonly peak: LaunchedPlan;
+  readonly drive: (init: DriveRunOptions) => Promise<ExitName>;
 }
 
-export interface Launch extends Layout, Pick<LaunchCost, 'lifeMs' | 'committeeExtraMs'> {
+export interface LaunchContext extends LaunchLayout, Pick<LaunchCost, 'lifeMs' | 'committeeExtraMs'> {
   readonly runId: string;
   readonly prepared: PreparedRun;
   readonly clouds: OpenClouds;
-  readonly flags: Flags;
+  readonly flags: LaunchFlags;
   /** The flags as they were typed, before defaults for the ports were filled in. */
-  readonly written: WrittenFlags;
+  readonly rawFlags: RawLaunchFlags;
   readonly runFolder: string;
   readonly runtimePath: string;
   readonly extras: Extras;
   readonly gate: RunGate;
   readonly openConsole: OpenConsole;
-  readonly steered: Steered | undefined;
-  readonly artifacts: ArtifactsChoice | undefined;
-  readonly outputs: OutputsChoice | undefined;
+  readonly controlled: ControlledRun | undefined;
+  readonly artifacts: ArtifactsOptions | undefined;
+  readonly outputs: OutputsOptions | undefined;
 }

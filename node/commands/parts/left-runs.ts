@@ -2,91 +2,101 @@
 // computer, and those with tagged resources in the given regions. A region that cannot be listed is reported as a
 // problem, never as empty.
 
-import { foreignAccount } from '../../../bootstrap/fleet-accounts.ts';
-import { endFleet } from '../../../bootstrap/fleet-ending.ts';
-import type { FleetPlace } from '../../../bootstrap/fleet-record.ts';
+import { checkAccountMatches } from '../../../bootstrap/fleet-accounts.ts';
+import { terminateFleet } from '../../../bootstrap/fleet-ending.ts';
+import type { FleetRegion } from '../../../bootstrap/fleet-record.ts';
 import type { LaunchRecord } from '../../../bootstrap/launch-journal.ts';
 import type { LaunchJournals } from '../../../bootstrap/launch-journals.ts';
 import { stateOfLauncher } from '../../../bootstrap/launcher.ts';
-import { type MarkedRun, markedRuns, type RunFacts } from '../../../bootstrap/left-runs.ts';
-import { wrongClock } from '../../../bootstrap/vendor-clock.ts';
+import { groupTaggedResources, type RunExpiryInfo, type TaggedRun } from '../../../bootstrap/left-runs.ts';
+import { checkClockSkew } from '../../../bootstrap/vendor-clock.ts';
 import type { Problem, Result } from '../../base/errors.ts';
-import type { OpenClouds, WhereLaunched } from './clouds.ts';
+import type { LaunchEnvironment, OpenClouds } from './clouds.ts';
 
-export type OpenTheClouds = (names: readonly string[], where?: WhereLaunched) => Promise<Result<OpenClouds>>;
+export type CloudOpener = (names: readonly string[], where?: LaunchEnvironment) => Promise<Result<OpenClouds>>;
 
-export interface LeftRun extends RunFacts {
+export interface OrphanCandidate extends RunExpiryInfo {
   readonly runId: string;
   /** Regions from its record, and those where its tags were found. */
-  readonly places: readonly FleetPlace[];
+  readonly places: readonly FleetRegion[];
   readonly record: LaunchRecord | null;
   /** Regions where its tags were found, or that the user named. */
   readonly seenAt: readonly string[];
 }
 
-export interface LookedAt {
-  readonly place: FleetPlace;
-  readonly runs: readonly MarkedRun[];
+export interface ScannedRegion {
+  readonly place: FleetRegion;
+  readonly runs: readonly TaggedRun[];
 }
 
-export interface Look {
-  readonly runs: readonly LeftRun[];
+export interface OrphanScan {
+  readonly runs: readonly OrphanCandidate[];
   /** Regions whose instances were listed. A failure to list their other resources is in `problems`. */
-  readonly lookedAt: readonly LookedAt[];
+  readonly scanned: readonly ScannedRegion[];
   readonly problems: readonly Problem[];
 }
 
-export const placeWords = ({ cloud, region }: FleetPlace): string => `${cloud} ${region}`;
+export const formatFleetRegion = ({ cloud, region }: FleetRegion): string => `${cloud} ${region}`;
 
-export async function lookForRuns(places: readonly FleetPlace[], journals: LaunchJournals, open: OpenTheClouds): Promise<Look> {
+export async function scanForRuns(places: readonly FleetRegion[], journals: LaunchJournals, open: CloudOpener): Promise<OrphanScan> {
   const { records, problems } = journals.read();
-  const looks = await Promise.all(places.map((place) => lookAt(place, open)));
-  const lookedAt = looks.flatMap(({ seen }) => seen ?? []);
-  const marked = Map.groupBy(
-    lookedAt.flatMap(({ runs }) => runs),
+  const results = await Promise.all(places.map((location) => scanRegion(location, open)));
+  const scanned = results.flatMap(({ seen }) => seen ?? []);
+  const tagged = Map.groupBy(
+    scanned.flatMap(({ runs }) => runs),
     ({ runId }) => runId,
   );
   const recorded = new Map(records.map((record) => [record.runId, record]));
-  const runs = [...new Set([...recorded.keys(), ...marked.keys()])].map((runId) => leftRun(runId, recorded.get(runId), marked.get(runId)));
-  return { runs, lookedAt, problems: [...problems, ...looks.flatMap((look) => look.problems)] };
+  const runs = [...new Set([...recorded.keys(), ...tagged.keys()])].map((runId) =>
+    toOrphanCandidate(runId, recorded.get(runId), tagged.get(runId)),
+  );
+  return { runs, scanned, problems: [...problems, ...results.flatMap((look) => look.problems)] };
 }
 
-export function leftRun(runId: string, record: LaunchRecord | undefined, marked: readonly MarkedRun[] = []): LeftRun {
-  const ends = marked.flatMap(({ expiresWallMs }) => expiresWallMs ?? []);
+export function toOrphanCandidate(runId: string, record: LaunchRecord | undefined, tagged: readonly TaggedRun[] = []): OrphanCandidate {
+  const ends = tagged.flatMap(({ expiresWallMs }) => expiresWallMs ?? []);
   // Prefer the recorded region, which also has the account.
-  const places = new Map([...marked.map(({ place }) => place), ...(record?.places ?? [])].map((place) => [placeWords(place), place]));
+  const places = new Map(
+    [...tagged.map(({ place: location }) => location), ...(record?.places ?? [])].map((location) => [
+      formatFleetRegion(location),
+      location,
+    ]),
+  );
   return {
     runId,
     places: [...places.values()],
     record: record ?? null,
-    seenAt: marked.map(({ place }) => placeWords(place)),
+    seenAt: tagged.map(({ place: location }) => formatFleetRegion(location)),
     recordedEndMs: record?.expiresWallMs ?? null,
-    markedEndMs: ends.length === 0 ? null : Math.max(...ends),
+    taggedEndMs: ends.length === 0 ? null : Math.max(...ends),
     launcher: launcherOf(record),
   };
 }
 
-function launcherOf(record: LaunchRecord | undefined): RunFacts['launcher'] {
+function launcherOf(record: LaunchRecord | undefined): RunExpiryInfo['launcher'] {
   if (record?.launcher === undefined) return 'unknown';
   const state = stateOfLauncher(record.launcher);
   return state === 'gone' && record.outlivesLauncher === true ? 'unknown' : state;
 }
 
-async function lookAt(place: FleetPlace, open: OpenTheClouds): Promise<{ seen: LookedAt | null; problems: readonly Problem[] }> {
+async function scanRegion(location: FleetRegion, open: CloudOpener): Promise<{ seen: ScannedRegion | null; problems: readonly Problem[] }> {
   try {
-    const opened = await open([place.cloud]);
+    const opened = await open([location.cloud]);
     if (!opened.ok) return { seen: null, problems: opened.problems };
-    const cloud = opened.value.cloudOf(place.cloud);
-    const listed = await cloud.list({ region: place.region, runId: null });
+    const cloud = opened.value.cloudOf(location.cloud);
+    const listed = await cloud.list({ region: location.region, runId: null });
     if (!listed.ok) return { seen: null, problems: listed.problems };
-    const clock = wrongClock(place, cloud);
+    const clock = checkClockSkew(location, cloud);
     if (clock !== null) return { seen: null, problems: [clock] };
-    const around = (await cloud.surroundings?.(place.region)) ?? { ok: true, value: [] };
-    const runs = markedRuns(place, listed.value, around.ok ? around.value : []);
-    return { seen: { place, runs }, problems: around.ok ? [] : around.problems };
+    const networkResources = (await cloud.listNetworkResources?.(location.region)) ?? { ok: true, value: [] };
+    const runs = groupTaggedResources(location, listed.value, networkResources.ok ? networkResources.value : []);
+    return { seen: { place: location, runs }, problems: networkResources.ok ? [] : networkResources.problems };
   } catch (error) {
     // A bug in one provider module must not hide the resources at the others.
-    return { seen: null, problems: [{ code: 'QUILT_CLOUD_BROKE', message: `${placeWords(place)}: ${(error as Error).message}` }] };
+    return {
+      seen: null,
+      problems: [{ code: 'QUILT_CLOUD_BROKE', message: `${formatFleetRegion(location)}: ${(error as Error).message}` }],
+    };
   }
 }
 
@@ -94,14 +104,14 @@ async function lookAt(place: FleetPlace, open: OpenTheClouds): Promise<{ seen: L
  * Terminates a run at each provider independently, so that one failure does not block the rest. Returns the problems
  * with whatever remains, and deletes the run's record if there are none.
  */
-export async function endRun(
-  { runId, places, record, seenAt }: LeftRun,
+export async function reapRun(
+  { runId, places, record, seenAt }: OrphanCandidate,
   journals: LaunchJournals,
-  open: OpenTheClouds,
+  open: CloudOpener,
 ): Promise<readonly Problem[]> {
   const left = await Promise.all(
     [...Map.groupBy(places, ({ cloud }) => cloud)].map(async ([cloud, own]) => {
-      const isSeen = (place: FleetPlace): boolean => seenAt.includes(placeWords(place));
+      const isSeen = (location: FleetRegion): boolean => seenAt.includes(formatFleetRegion(location));
       const { whereabouts, account, launched } = record ?? {};
       // Compare the account variables only if the account itself was not recorded. If the user named the region, or the
       // run was found there, the current account is the intended one.
@@ -109,16 +119,20 @@ export async function endRun(
       const opened = await open([cloud], { ...(whereabouts && { whereabouts }), ...(account && !isOpen && { account }) });
       if (!opened.ok) return opened.problems;
       const { fleet } = opened.value;
-      const looks = await Promise.all(own.map(async (place) => ({ place, foreign: await foreignAccount(fleet, place) })));
-      const here = looks.filter(({ place, foreign }) => foreign === null || isSeen(place)).map(({ place }) => place);
+      const results = await Promise.all(
+        own.map(async (location) => ({ place: location, foreign: await checkAccountMatches(fleet, location) })),
+      );
+      const here = results
+        .filter(({ place: location, foreign }) => foreign === null || isSeen(location))
+        .map(({ place: location }) => location);
       // A single provider's result does not determine whether the record can be deleted.
-      const alone = { ...fleet, journal: { ...fleet.journal, forget() {} } };
+      const alone = { ...fleet, journal: { ...fleet.journal, remove() {} } };
       const expiresWallMs = record?.expiresWallMs ?? 0;
-      const problems = await endFleet(alone, { runId, expiresWallMs, places: here, ...(launched && { launched }) });
-      return [...looks.flatMap(({ foreign }) => foreign ?? []), ...problems];
+      const problems = await terminateFleet(alone, { runId, expiresWallMs, places: here, ...(launched && { launched }) });
+      return [...results.flatMap(({ foreign }) => foreign ?? []), ...problems];
     }),
   );
   const problems = left.flat();
-  if (problems.length === 0 && record !== null) journals.forget(runId);
+  if (problems.length === 0 && record !== null) journals.remove(runId);
   return problems;
 }

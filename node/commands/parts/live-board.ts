@@ -3,13 +3,13 @@
 // renders it.
 
 import { createScoreboard } from '../../../tools/scoreboard/live.ts';
-import { isColorForbidden } from '../../adapters/environment.ts';
+import { isColorDisabled } from '../../adapters/environment.ts';
 import { canReadKeys } from '../../adapters/keyboard.ts';
 import { columns, err, isTty, onResize, rows, write } from '../../adapters/terminal.ts';
 import type { RuntimeClock } from '../../runtime/components.ts';
 import type { StatusView } from '../../runtime/node-status.ts';
 
-export interface LiveBoardInit {
+export interface LiveDashboardInit {
   readonly clock: RuntimeClock;
   readonly status: () => Promise<StatusView | null>;
   readonly color: boolean;
@@ -17,7 +17,7 @@ export interface LiveBoardInit {
   readonly plain: boolean;
 }
 
-export interface LiveBoard {
+export interface LiveDashboard {
   /** Prints a persistent line above the dashboard. */
   print(line: string): void;
   /** Removes the dashboard from the screen. */
@@ -26,16 +26,16 @@ export interface LiveBoard {
 
 const REDRAW_MS = 1000;
 /** Number of polls after the seal before the wait is explained. Most runs finish sooner. */
-const PATIENT_LOOKS = 4;
+const QUIET_POLLS = 4;
 
-export const wantsColor = (flag: boolean): boolean => flag && isTty() && !isColorForbidden();
+export const wantsColor = (flag: boolean): boolean => flag && isTty() && !isColorDisabled();
 
 /** Without a terminal, progress goes to standard error, because standard output is for results. */
 const writeProgress = (text: string): void => err(text.replace(/\n$/, ''));
 
-export function startLiveBoard({ clock, status, color, plain }: LiveBoardInit): LiveBoard {
+export function startLiveDashboard({ clock, status, color, plain }: LiveDashboardInit): LiveDashboard {
   const isLive = isTty() && !plain;
-  const board = createScoreboard({
+  const dashboard = createScoreboard({
     mode: isLive ? 'live' : 'plain',
     color,
     hasKeys: canReadKeys(),
@@ -45,15 +45,15 @@ export function startLiveBoard({ clock, status, color, plain }: LiveBoardInit): 
   });
   let cancel: () => void = () => {};
   let isStopped = false;
-  let sealedLooks = 0;
-  let told: string | null = null;
+  let sealedPolls = 0;
+  let lastReason: string | null = null;
 
   /** Explains a slow shutdown, and again whenever the reason changes. */
-  const tellWait = (what: string | null): void => {
-    sealedLooks += 1;
-    if (what === null || what === told || sealedLooks < PATIENT_LOOKS) return;
-    told = what;
-    board.print(`artifacts: ${what}; press Ctrl-C twice to skip the rest`);
+  const reportWait = (what: string | null): void => {
+    sealedPolls += 1;
+    if (what === null || what === lastReason || sealedPolls < QUIET_POLLS) return;
+    lastReason = what;
+    dashboard.print(`artifacts: ${what}; press Ctrl-C twice to skip the rest`);
   };
 
   const tick = (): void => {
@@ -61,8 +61,8 @@ export function startLiveBoard({ clock, status, color, plain }: LiveBoardInit): 
       .then((current) => {
         // After the seal, nodes leave one by one, which would look like a failure. The summary follows instead.
         if (current === null || isStopped) return;
-        if (current.phase !== 'sealed') board.show(current.board);
-        else tellWait(current.waitingFor);
+        if (current.phase !== 'sealed') dashboard.show(current.board);
+        else reportWait(current.waitingFor);
       })
       .catch(() => {})
       .finally(() => {
@@ -71,11 +71,11 @@ export function startLiveBoard({ clock, status, color, plain }: LiveBoardInit): 
   };
   cancel = clock.after(0, tick);
   return {
-    print: (line) => board.print(line),
+    print: (line) => dashboard.print(line),
     stop() {
       isStopped = true;
       cancel();
-      board.close();
+      dashboard.close();
     },
   };
 }

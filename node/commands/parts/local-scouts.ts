@@ -4,7 +4,7 @@
 
 import { parse } from 'node:path';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { isWhere, type Timetable } from '../../plan/fault-types.ts';
+import { type FaultSchedule, matchesWhere } from '../../plan/fault-types.ts';
 import { whereText } from '../../plan/fault-words.ts';
 import { plural } from '../../report/units.ts';
 import type { RuntimeClock } from '../../runtime/components.ts';
@@ -13,9 +13,9 @@ import { wait } from '../../runtime/runtime-clock.ts';
 import type { ChildNode, ChildNodes } from './child-nodes.ts';
 import { type KnownHost, planFaults } from './fault-plan.ts';
 import type { PreparedRun } from './prepare-run.ts';
-import { readHost } from './scout-host.ts';
+import { readScoutHost } from './scout-host.ts';
 
-const LOOK_MS = 50;
+const POLL_MS = 50;
 const JOIN_MS_MAX = 30_000;
 const MORE_SCOUTS =
   'each --scout scout.yaml starts one on this machine; for other hosts, run quilt-swarm seed here and quilt-swarm scout there';
@@ -25,7 +25,7 @@ function readLocalHosts(paths: readonly string[]): Result<KnownHost[]> {
   const hosts: KnownHost[] = [];
   const problems: Problem[] = [];
   for (const path of paths) {
-    const file = readHost(path, {}, paths.length > 1 ? parse(path).name : undefined);
+    const file = readScoutHost(path, {}, paths.length > 1 ? parse(path).name : undefined);
     if (!file.ok) problems.push(...file.problems.map((problem) => ({ file: path, ...problem })));
     else if (hosts.every((other) => other.file.labels.host !== file.value.labels.host)) hosts.push({ path, file: file.value });
     else {
@@ -37,26 +37,26 @@ function readLocalHosts(paths: readonly string[]): Result<KnownHost[]> {
 }
 
 /** Returns a problem for each fault in the scenario `file` that lacks scouts or load nodes. */
-function absences(timetable: Timetable, hosts: readonly KnownHost[], nodes: number, file: string): Problem[] {
-  const nobody = (key: string, message: string, hint = MORE_SCOUTS): Problem[] => [
+function missingHostProblems(timetable: FaultSchedule, hosts: readonly KnownHost[], nodes: number, file: string): Problem[] {
+  const missing = (key: string, message: string, hint = MORE_SCOUTS): Problem[] => [
     { code: 'QUILT_FAULT_NOBODY', file, key, message, hint },
   ];
   const lacking = timetable.faults.flatMap((fault) => {
     const { name, actor, where, pick } = fault;
     if (actor === 'coordinator' && nodes < 2)
-      return nobody(`faults.${name}`, 'electing a new coordinator needs two more voting nodes', 'add -n 2');
-    if (fault.type === 'lose-node' && nodes < 2) return nobody(`faults.${name}`, 'would stop the only load node of this run', 'add -n 2');
-    const count = hosts.filter((host) => isWhere(host.file.labels, where)).length;
+      return missing(`faults.${name}`, 'electing a new coordinator needs two more voting nodes', 'add -n 2');
+    if (fault.type === 'lose-node' && nodes < 2) return missing(`faults.${name}`, 'would stop the only load node of this run', 'add -n 2');
+    const count = hosts.filter((host) => matchesWhere(host.file.labels, where)).length;
     if (actor !== 'scout' || count >= ('count' in pick ? pick.count : 1)) return [];
-    return nobody(`faults.${name}`, `needs ${whereText(fault)}, but this run has ${count === 0 ? 'none' : count}`);
+    return missing(`faults.${name}`, `needs ${whereText(fault)}, but this run has ${count === 0 ? 'none' : count}`);
   });
   if (timetable.scoutsExpected > hosts.length)
-    lacking.push(...nobody('scouts', `the load waits for ${plural(timetable.scoutsExpected, 'scout')}, but this run has ${hosts.length}`));
+    lacking.push(...missing('scouts', `the load waits for ${plural(timetable.scoutsExpected, 'scout')}, but this run has ${hosts.length}`));
   return lacking;
 }
 
 /** Returns the hosts of the scout files, if the fault schedule can run on them. */
-export async function castOf(
+export async function resolveLocalScouts(
   { scenario: { timetable }, text }: PreparedRun,
   { scout, nodes }: { readonly scout: readonly string[]; readonly nodes: number },
   file: string,
@@ -66,12 +66,12 @@ export async function castOf(
   const { problems: placed } = await planFaults(timetable, hosts.value, { text, file });
   const problems = [
     ...placed,
-    ...absences(timetable, hosts.value, nodes, file).filter(({ key }) => placed.every((each) => each.key !== key)),
+    ...missingHostProblems(timetable, hosts.value, nodes, file).filter(({ key }) => placed.every((each) => each.key !== key)),
   ];
   return problems.length === 0 ? hosts : fail(...problems);
 }
 
-export const scoutWords = ({ path, file }: KnownHost): string[] => ['scout', '--allow', path, '--label', `host=${file.labels.host}`];
+export const scoutArgs = ({ path, file }: KnownHost): string[] => ['scout', '--allow', path, '--label', `host=${file.labels.host}`];
 
 /**
  * Waits for the scouts to join. Resolves to a scout that exited instead, if any. After a timeout, the swarm keeps
@@ -81,6 +81,6 @@ export async function untilJoined({ nodes }: ChildNodes, seed: NodeProcess, cloc
   const untilMs = clock.nowMs() + JOIN_MS_MAX;
   const ended = (): ChildNode | undefined => nodes.find((scout) => !scout.isRunning());
   const joined = (): number => seed.status().nodes.filter(({ node }) => node !== seed.self).length;
-  while (joined() < nodes.length && ended() === undefined && clock.nowMs() < untilMs) await wait(clock, LOOK_MS);
+  while (joined() < nodes.length && ended() === undefined && clock.nowMs() < untilMs) await wait(clock, POLL_MS);
   return ended();
 }

@@ -12,7 +12,7 @@ import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 /** Instances boot and download the program within two minutes. At this point the user can still inspect one. */
 const LATE_MS = 240_000;
 
-export interface Arrivals {
+export interface JoinProgress {
   /** Number of instances that were launched. */
   readonly wanted: number;
   readonly joined: number;
@@ -23,7 +23,7 @@ export interface Arrivals {
 }
 
 /** Returns a diagnosis, or null if all instances have joined. */
-export function questionOf({ wanted, joined, bundle, host, bundlePort, meshPort }: Arrivals): string | null {
+export function diagnoseMissingInstances({ wanted, joined, bundle, host, bundlePort, meshPort }: JoinProgress): string | null {
   if (joined >= wanted) return null;
   const all = `${wanted} instance${wanted === 1 ? '' : 's'}`;
   const fetched = Math.min(wanted, bundle.fetched);
@@ -35,12 +35,12 @@ export function questionOf({ wanted, joined, bundle, host, bundlePort, meshPort 
   return `none of ${all} has downloaded the program: check that TCP port ${bundlePort} is open at ${host}`;
 }
 
-type Place = Pick<Instance, 'id' | 'region' | 'zone'>;
+type InstanceLocation = Pick<Instance, 'id' | 'region' | 'zone'>;
 
-const openstack = ({ id }: Place): string => `openstack console log show ${id}`;
+const openstack = ({ id }: InstanceLocation): string => `openstack console log show ${id}`;
 
 /** The command that shows an instance's console, by provider name. */
-const CONSOLE: Readonly<Record<string, (machine: Place) => string>> = {
+const CONSOLE: Readonly<Record<string, (machine: InstanceLocation) => string>> = {
   aws: ({ id, region }) => `aws ec2 get-console-output --latest --output text --region ${region} --instance-id ${id}`,
   gce: ({ id, zone }) => `gcloud compute instances get-serial-port-output ${id.split('/').at(-1)} --zone ${zone}`,
   openstack,
@@ -48,12 +48,12 @@ const CONSOLE: Readonly<Record<string, (machine: Place) => string>> = {
 };
 
 /** Returns one command per provider, because its instances usually fail for the same reason. */
-export function consoleCommands(machines: readonly (Place & { readonly cloud: string })[]): string[] {
+export function consoleCommands(machines: readonly (InstanceLocation & { readonly cloud: string })[]): string[] {
   const first = machines.filter(({ cloud }, index) => machines.findIndex((each) => each.cloud === cloud) === index);
   return first.flatMap((machine) => CONSOLE[machine.cloud]?.(machine) ?? []);
 }
 
-export interface ArrivalInit {
+export interface JoinWatchOptions {
   readonly node: NodeProcess;
   /** Null if the instances get the program from a committee. */
   readonly server: BundleServer | null;
@@ -64,33 +64,35 @@ export interface ArrivalInit {
 }
 
 /** Prints the diagnosis once during the wait, and again if the wait fails. */
-export function watchArrivals({ node, server, parts, instances, host, meshPort }: ArrivalInit) {
-  const clouds = new Map(parts.map(({ cloud, order }) => [order.orderId, cloud]));
+export function watchInstanceJoins({ node, server, parts, instances, host, meshPort }: JoinWatchOptions) {
+  const clouds = new Map(parts.map(({ cloud, request }) => [request.orderId, cloud]));
   const machines = instances.map((instance) => ({ ...instance, cloud: clouds.get(instance.orderId) ?? '' }));
   let cancel: () => void = () => {};
   let isLate = false;
   let last: readonly string[] = [];
-  const ask = (): readonly string[] => {
+  const diagnose = (): readonly string[] => {
     const { nodes, node: self } = node.status();
     const joined = nodes.filter((each) => each.node !== self && each.state !== 'lost' && (server !== null || each.load)).length;
     const wanted = instances.length;
     const withCommittee =
       joined >= wanted ? null : `${joined} of ${wanted} load instances joined; their consoles show how far the others got`;
-    const question =
-      server === null ? withCommittee : questionOf({ wanted, joined, bundle: server.counters(), host, bundlePort: server.port, meshPort });
-    return question === null ? [] : [question, ...consoleCommands(machines).map((command) => `  ${command}`)];
+    const diagnosis =
+      server === null
+        ? withCommittee
+        : diagnoseMissingInstances({ wanted, joined, bundle: server.counters(), host, bundlePort: server.port, meshPort });
+    return diagnosis === null ? [] : [diagnosis, ...consoleCommands(machines).map((command) => `  ${command}`)];
   };
   return {
-    watch(say: (text: string) => void): void {
+    watch(print: (text: string) => void): void {
       cancel = createRuntimeClock(monotonicNowMs, wallNowMs).after(LATE_MS, () => {
         isLate = true;
-        if (node.status().phase === 'forming') for (const line of ask()) say(line);
+        if (node.status().phase === 'forming') for (const line of diagnose()) print(line);
       });
     },
     /** Call before the teardown. Gives no diagnosis if the user interrupted early. */
     end(phase: Phase, interrupts: number): void {
       cancel();
-      if (phase === 'forming' && (isLate || interrupts === 0)) last = ask();
+      if (phase === 'forming' && (isLate || interrupts === 0)) last = diagnose();
     },
     /** The final diagnosis, to be printed last. */
     lines: () => last,

@@ -8,7 +8,7 @@ import type { RunningConsole } from './console-server.ts';
 import { localTarget } from './control-client.ts';
 
 /** Returns a function that closes the console after the node exits. A port that is in use only causes a warning. */
-export async function openNodeConsole(flags: ConsoleFlags, { folder, canSteer, say }: NodeConsoleInit): Promise<() => Promise<void>> {
+export async function openNodeConsole(flags: ConsoleFlags, { folder, canSteer, print }: NodeConsoleInit): Promise<() => Promise<void>> {
   const wanted = listenFlags(flags);
   const tls = tlsOf(wanted, '--console-');
   if (flags.console === undefined || !tls.ok) return async () => {};
@@ -27,10 +27,10 @@ export async function openNodeConsole(flags: ConsoleFlags, { folder, canSteer, s
     sessionsPath: null,
   });
   if (!opened.ok) {
-    for (const { message } of opened.problems) say(`${message}  (the run continues without it; choose another port with --console PORT)`);
+    for (const { message } of opened.problems) print(`${message}  (the run continues without it; choose another port with --console PORT)`);
     return async () => {};
   }
-  sayLinks(opened.value, flags, say);
+  printLinks(opened.value, flags, print);
   return async () => {
     // Send the final result to the viewers.
     await opened.value.finish();
@@ -38,9 +38,9 @@ export async function openNodeConsole(flags: ConsoleFlags, { folder, canSteer, s
   };
 }
 
-function sayLinks(page: RunningConsole, flags: ConsoleFlags, say: (text: string) => void): void {
-  say(`console: ${page.link()}`);
-  if (flags.consoleShare === true) say(`console, read-only: ${page.shareLink()}`);
-  if (flags.consoleToken === true) say(`console, read-only token: ${page.token('reader')}`);
-  if (flags.consoleOperatorToken === true) say(`console, operator token: ${page.token('operator')}`);
+function printLinks(page: RunningConsole, flags: ConsoleFlags, print: (text: string) => void): void {
+  print(`console: ${page.link()}`);
+  if (flags.consoleShare === true) print(`console, read-only: ${page.shareLink()}`);
+  if (flags.consoleToken === true) print(`console, read-only token: ${page.token('reader')}`);
+  if (flags.consoleOperatorToken === true) print(`console, operator token: ${page.token('operator')}`);
 }

@@ -3,9 +3,9 @@
 
 import { availableParallelism } from 'node:os';
 import { InvalidArgumentError, Option } from 'commander';
-import { numberIn } from '../../../scenarios/coerce.ts';
+import { parseLenientNumber } from '../../../scenarios/coerce.ts';
 import { parseDuration } from '../../base/duration.ts';
-import type { Timetable } from '../../plan/fault-types.ts';
+import type { FaultSchedule } from '../../plan/fault-types.ts';
 import { WORKERS_MAX } from '../../plan/held-connections.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { RUNS_FOLDER } from './control-client.ts';
@@ -20,18 +20,18 @@ export function durationArgument(text: string): number {
 }
 
 /** Default limit on local nodes. They share this machine's cores, and each takes about a CPU second to start. */
-const NODES_BY_THEMSELVES_MAX = 4;
+const DEFAULT_NODES_MAX = 4;
 export const nodesOption = (): Option =>
-  new Option('-n, --nodes <count>', `number of load generator nodes (default: one per CPU core needed, up to ${NODES_BY_THEMSELVES_MAX})`)
+  new Option('-n, --nodes <count>', `number of load generator nodes (default: one per CPU core needed, up to ${DEFAULT_NODES_MAX})`)
     .argParser(wholeNumber(1, NODES_MAX))
     .env('QUILT_NODES');
 
 /** Returns the default number of local nodes for a plan. */
-export function nodesFor({ shards }: Plan, timetable?: Timetable | null): number {
+export function nodesFor({ shards }: Plan, schedule?: FaultSchedule | null): number {
   // A fault that removes a node or the coordinator needs another node to take over.
-  const nodesMin = timetable?.faults.some(({ type, actor }) => type === 'lose-node' || actor === 'coordinator') ? 2 : 1;
+  const nodesMin = schedule?.faults.some(({ type, actor }) => type === 'lose-node' || actor === 'coordinator') ? 2 : 1;
   const millicores = shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0);
-  return Math.max(nodesMin, Math.min(NODES_BY_THEMSELVES_MAX, Math.ceil(millicores / 1000)));
+  return Math.max(nodesMin, Math.min(DEFAULT_NODES_MAX, Math.ceil(millicores / 1000)));
 }
 
 export const workersOption = (): Option =>
@@ -45,15 +45,15 @@ export const variableOption = (): Option =>
   new Option('-e, --variable <name=value>', 'set a scenario variable; repeatable').argParser(nameValue);
 
 /** Also accepts scenario notation, such as 1k. */
-const peopleArgument = (text: string): number => wholeNumber(1, 10_000_000)(String(numberIn(text) ?? text));
+const usersArgument = (text: string): number => wholeNumber(1, 10_000_000)(String(parseLenientNumber(text) ?? text));
 
 export const usersOption = (): Option =>
   new Option('--users <count>', 'number of concurrent virtual users across all groups (default: from the scenario)').argParser(
-    peopleArgument,
+    usersArgument,
   );
 /** An alias of --users, for streaming tests. */
 export const viewersOption = (): Option =>
-  Object.assign(new Option('--viewers <count>', 'alias for --users').argParser(peopleArgument), { attributeName: () => 'users' });
+  Object.assign(new Option('--viewers <count>', 'alias for --users').argParser(usersArgument), { attributeName: () => 'users' });
 export const rateOption = (): Option =>
   new Option('--rate <per second>', 'number of new virtual users per second across all groups').argParser((text) => {
     const rate = Number(text);

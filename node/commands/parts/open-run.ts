@@ -3,7 +3,7 @@
 
 import type { Result } from '../../base/errors.ts';
 import type { ArtifactFlags } from './artifact-store.ts';
-import type { FoldOptions } from './fold-run.ts';
+import type { AggregateRunOptions } from './fold-run.ts';
 import { type RebuiltReport, rebuildReport } from './rebuild-report.ts';
 import { isStoreAddress, reportFromStore } from './stored-report.ts';
 
@@ -12,7 +12,7 @@ export interface OpenFlags extends Pick<ArtifactFlags, 'artifactsEndpoint' | 'ar
   readonly of?: string;
 }
 
-export function openRun(where: string, flags: OpenFlags, options: FoldOptions = {}): Promise<Result<RebuiltReport>> {
+export function openRun(where: string, flags: OpenFlags, options: AggregateRunOptions = {}): Promise<Result<RebuiltReport>> {
   if (!isStoreAddress(where)) return rebuildReport(where, options);
   const named = flags.of === undefined ? /^(.+)#([^#/]+)$/.exec(where) : null;
   return reportFromStore({ ...flags, artifacts: named?.[1] ?? where, artifactsEvery: 0 }, named?.[2] ?? flags.of, options);

@@ -9,13 +9,13 @@ import { encodeTicket, type Ticket } from '../../../bootstrap/ticket.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { type Identity, loadIdentity, makeIdentity, saveIdentity } from '../../adapters/identity.ts';
 import type { Result } from '../../base/errors.ts';
-import type { Manifest, Order, SignedOrder } from '../../core/messages.ts';
+import type { Manifest, OperatorCommand, SignedCommand } from '../../core/messages.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { stripeCounts } from '../../plan/plan.ts';
 import type { NodeLossPolicy, Plan } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { signOrder } from '../../wire/order-codec.ts';
+import { signCommand } from '../../wire/order-codec.ts';
 
 const SWARM_KEY_BYTES = 32;
 const ID_BYTES = 6;
@@ -91,8 +91,8 @@ export function makeManifest({ runId, scenario, plan, costUsdMax, ...rest }: Man
   };
 }
 
-export const sign = (swarmId: string, operator: Identity, order: Order): SignedOrder =>
-  signOrder(swarmId, order, (bytes) => operator.sign(bytes));
+export const signOperatorCommand = (swarmId: string, operator: Identity, order: OperatorCommand): SignedCommand =>
+  signCommand(swarmId, order, (bytes) => operator.sign(bytes));
 
 /** Encodes a signed command for a control request. */
-export const orderText = (order: SignedOrder): string => Buffer.from(encode(order)).toString('base64');
+export const encodeSignedCommand = (order: SignedCommand): string => Buffer.from(encode(order)).toString('base64');

@@ -5,7 +5,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { Option } from 'commander';
-import { environmentVariable, forgetVariable } from '../../adapters/environment.ts';
+import { environmentVariable, unsetVariable } from '../../adapters/environment.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
 import { suggestion } from '../../base/suggest.ts';
@@ -15,8 +15,8 @@ import { otlp } from '../../outputs/otlp.ts';
 import type { OpenNodeOutput, OutputType, SummaryOutput } from '../../outputs/output.ts';
 import { prometheusRemoteWrite } from '../../outputs/prometheus-rw.ts';
 import { openRowFile, type RowFile } from '../../outputs/row-file.ts';
-import { openScrape } from '../../outputs/scrape.ts';
-import type { OutputsChoice } from '../../runtime/node-outputs.ts';
+import { startScrapeServer } from '../../outputs/scrape.ts';
+import type { OutputsOptions } from '../../runtime/node-outputs.ts';
 import { listenArgument } from './finish.ts';
 import { RUN_OUTPUTS } from './run-outputs.ts';
 
@@ -77,7 +77,7 @@ const random = (): number => randomBytes(4).readUInt32LE() / 2 ** 32;
 export async function openOutputs(
   flags: OutputFlags,
   { keepsRun }: { readonly keepsRun: boolean },
-): Promise<Result<OutputsChoice | undefined>> {
+): Promise<Result<OutputsOptions | undefined>> {
   const { out, metricsListen } = flags;
   if (out.length === 0 && metricsListen === undefined) return ok(undefined);
   const node: OpenNodeOutput[] = [];
@@ -94,18 +94,18 @@ export async function openOutputs(
       continue;
     }
     const { name, argument, type } = parsed.value;
-    const around = { environment: environmentVariable, random };
-    if (type.scope === 'summary') keep(keepsRun ? type.check(argument) : fail(notHere(name)), []);
-    else if (type.scope === 'node') keep(type.check(argument, around), node);
+    const context = { environment: environmentVariable, random };
+    if (type.scope === 'summary') keep(keepsRun ? type.check(argument) : fail(needsRunFolder(name)), []);
+    else if (type.scope === 'node') keep(type.check(argument, context), node);
     else if (keepsRun) keep(openRowFile(name, argument), run);
-    else problems.push(notHere(name));
+    else problems.push(needsRunFolder(name));
   }
   if (problems.length > 0) return fail(...problems);
-  const scrape = metricsListen === undefined ? ok(null) : await openScrape(metricsListen);
+  const scrape = metricsListen === undefined ? ok(null) : await startScrapeServer(metricsListen);
   return scrape.ok ? ok({ node, run, runTypes: RUN_OUTPUTS, scrape: scrape.value }) : scrape;
 }
 
-const notHere = (name: string): Problem => ({
+const needsRunFolder = (name: string): Problem => ({
   code: 'QUILT_OUT',
   message: `--out ${name} only works with run, seed and launch, because files are written where the run folder is`,
 });
@@ -121,7 +121,7 @@ export const summaryOutputs = ({ out }: OutputFlags): readonly SummaryOutput[] =
 
 /** Keeps the receivers' credentials from workers and from the programs that a scenario starts. */
 export function forgetHeaders(): void {
-  for (const name of HEADER_VARIABLES) forgetVariable(name);
+  for (const name of HEADER_VARIABLES) unsetVariable(name);
 }
 
 /** Returns the header variables that are set here, which remote machines will lack. */
@@ -136,20 +136,20 @@ const nodeOuts = (out: readonly string[]): string[] =>
     return parsed.ok && parsed.value.type.scope === 'node';
   });
 
-const listenWords = ({ host, port }: ListenAddress): string[] => ['--metrics-listen', `${host.includes(':') ? `[${host}]` : host}:${port}`];
+const listenArgs = ({ host, port }: ListenAddress): string[] => ['--metrics-listen', `${host.includes(':') ? `[${host}]` : host}:${port}`];
 
 /** Returns the output arguments for nodes on separate machines. */
-export const outputWords = ({ out, metricsListen }: OutputFlags): string[] => [
+export const outputArgs = ({ out, metricsListen }: OutputFlags): string[] => [
   ...nodeOuts(out).flatMap((text) => ['--out', text]),
-  ...(metricsListen === undefined ? [] : listenWords(metricsListen)),
+  ...(metricsListen === undefined ? [] : listenArgs(metricsListen)),
 ];
 
 /** Returns the output arguments for local node `index` (from 1), which listens on the given port plus `index`. */
-export function localOutputWords({ out, metricsListen }: OutputFlags, index: number): string[] {
-  const words = outputWords({ out });
-  if (metricsListen === undefined) return words;
+export function localOutputArgs({ out, metricsListen }: OutputFlags, index: number): string[] {
+  const args = outputArgs({ out });
+  if (metricsListen === undefined) return args;
   const { host, port } = metricsListen;
-  return [...words, ...listenWords({ host, port: port === 0 ? 0 : port + index })];
+  return [...args, ...listenArgs({ host, port: port === 0 ? 0 : port + index })];
 }
 
 /** Nodes that share a machine each need a port. */

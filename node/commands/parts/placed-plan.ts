@@ -6,25 +6,25 @@ import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { type Assignment, assign } from '../../core/assign.ts';
 import type { RosterMember } from '../../core/messages.ts';
-import { cutForNodes } from '../../plan/cut-for-nodes.ts';
+import { shardForNodes } from '../../plan/cut-for-nodes.ts';
 import type { Plan, Shard } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { minEqualNodesProblem } from './launch-capacity.ts';
 import { costOfLaunch, type LaunchCost, type LaunchedPlan } from './launch-cost.ts';
-import { type Layout, type LayoutFlags, layOut } from './launch-layout.ts';
-import { type MachineFlags, machinesFor, membersOf } from './machine-mix.ts';
-import type { NodeShare } from './plan-view.ts';
+import { type LaunchLayout, type LayoutFlags, planLayout } from './launch-layout.ts';
+import { type InstanceFlags, membersOf, selectInstances } from './machine-mix.ts';
+import type { NodeAllocation } from './plan-view.ts';
 import { type MinNodes, resolveMinNodes } from './swarm-options.ts';
 
 export interface PlacedPlan {
   readonly plan: Plan;
-  readonly nodes: readonly NodeShare[];
+  readonly nodes: readonly NodeAllocation[];
   readonly owners: Assignment['owners'];
   /** The reasons why shards cannot be placed, each with its shard count. */
   readonly unplaceable: readonly { readonly reason: string; readonly shards: number }[];
   /** Empty unless cloud instances are used. */
   readonly machines: readonly LaunchRequest[];
-  readonly layout: Layout | null;
+  readonly layout: LaunchLayout | null;
   readonly cost: LaunchCost | null;
 }
 
@@ -39,7 +39,7 @@ export interface EqualNodes {
 
 /** Places the plan on identical nodes that can run every type of the scenario. */
 export function placeOnNodes(planned: LaunchedPlan, { nodes, cores: coresEach, labels = {} }: EqualNodes): PlacedPlan {
-  const { scenario, plan } = cutForNodes(planned, nodes);
+  const { scenario, plan } = shardForNodes(planned, nodes);
   const cores = coresEach ?? availableParallelism() / nodes;
   const capabilities = { types: typesOf(scenario), cores, memoryMb: 0, capacityMillicores: Math.floor(cores * 1000), labels };
   const members = Array.from({ length: nodes }, (_, index) => ({
@@ -52,7 +52,7 @@ export function placeOnNodes(planned: LaunchedPlan, { nodes, cores: coresEach, l
 }
 
 /** Like `placeOnNodes`, for a swarm that may start with fewer nodes. Fails with QUILT_MIN_NODES. */
-export function placeOnMostNodes(planned: LaunchedPlan, equal: EqualNodes, atLeast: MinNodes | undefined): Result<PlacedPlan> {
+export function placeWithMinNodes(planned: LaunchedPlan, equal: EqualNodes, atLeast: MinNodes | undefined): Result<PlacedPlan> {
   const minNodes = resolveMinNodes(atLeast, equal.nodes);
   if (!minNodes.ok) return minNodes;
   const all = placeOnNodes(planned, equal);
@@ -68,12 +68,12 @@ export function placeOnMostNodes(planned: LaunchedPlan, equal: EqualNodes, atLea
 export function tooSmallProblem(planned: LaunchedPlan, equal: EqualNodes): Problem | null {
   const { plan, nodes, unplaceable } = placeOnNodes(planned, equal);
   const needed = plan.shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0);
-  const there = nodes.reduce((sum, { capacityMillicores }) => sum + capacityMillicores, 0);
-  if (unplaceable.length === 0 || needed <= there) return null;
+  const available = nodes.reduce((sum, { capacityMillicores }) => sum + capacityMillicores, 0);
+  if (unplaceable.length === 0 || needed <= available) return null;
   const cores = (millicores: number): string => (millicores / 1000).toFixed(2);
   return {
     code: 'QUILT_TOO_SMALL',
-    message: `this machine is too small: ${cores(needed)} cores needed at the peak, ${cores(there)} available`,
+    message: `this machine is too small: ${cores(needed)} cores needed at the peak, ${cores(available)} available`,
     hint: 'use fewer endpoints, longer think times, or more machines (quilt-swarm seed and join, or launch); quilt-swarm plan shows what each group needs',
   };
 }
@@ -82,18 +82,18 @@ export function tooSmallProblem(planned: LaunchedPlan, equal: EqualNodes): Probl
  * Places the plan on the instances of a launch. `defaultCores` applies to types of unknown size. Fails with QUILT_MIX_*
  * or the problems of `planLayout`.
  */
-export async function placeOnMachines(
+export async function placeOnInstances(
   planned: LaunchedPlan,
-  flags: MachineFlags & LayoutFlags,
-  coresElse?: number,
+  flags: InstanceFlags & LayoutFlags,
+  defaultCores?: number,
 ): Promise<Result<PlacedPlan>> {
-  const requests = await machinesFor(planned, flags);
+  const requests = await selectInstances(planned, flags);
   if (!requests.ok) return requests;
-  const members = membersOf(requests.value, typesOf(planned.scenario), coresElse ?? availableParallelism());
-  const layout = layOut(planned, requests.value, flags);
+  const members = membersOf(requests.value, typesOf(planned.scenario), defaultCores ?? availableParallelism());
+  const layout = planLayout(planned, requests.value, flags);
   if (!layout.ok) return layout;
   const cost = costOfLaunch(planned, layout.value.requests, flags.reserveAddresses === true);
-  return ok({ ...placed(cutForNodes(planned, members.length).plan, members), machines: requests.value, layout: layout.value, cost });
+  return ok({ ...placed(shardForNodes(planned, members.length).plan, members), machines: requests.value, layout: layout.value, cost });
 }
 
 function placed(plan: Plan, members: readonly RosterMember[]): Omit<PlacedPlan, 'machines' | 'layout' | 'cost'> {
@@ -102,10 +102,10 @@ function placed(plan: Plan, members: readonly RosterMember[]): Omit<PlacedPlan, 
   for (const { reason } of unplaceable) counts.set(reason, (counts.get(reason) ?? 0) + 1);
   const reasons = [...counts].map(([reason, shards]) => ({ reason, shards }));
   const shardsOf = Map.groupBy(plan.shards, (shard) => owners[shard.id]);
-  return { plan, owners, unplaceable: reasons, nodes: members.map((member) => shareOf(member, shardsOf.get(member.node) ?? [])) };
+  return { plan, owners, unplaceable: reasons, nodes: members.map((member) => allocationOf(member, shardsOf.get(member.node) ?? [])) };
 }
 
-function shareOf({ node, capabilities }: RosterMember, own: readonly Shard[]): NodeShare {
+function allocationOf({ node, capabilities }: RosterMember, own: readonly Shard[]): NodeAllocation {
   return {
     node,
     shards: own.length,

@@ -1,13 +1,13 @@
 // Renders the output of `quilt-swarm plan`: the groups with their sizes and times, a chart of active endpoints, each
 // node's allocation, and the thresholds. It does no I/O, and a golden test checks the exact text.
 
-import { clean } from '../../base/clean-text.ts';
+import { sanitizeLine } from '../../base/clean-text.ts';
 import { formatDuration } from '../../base/duration.ts';
 import type { Plan } from '../../plan/plan-types.ts';
-import { curve } from '../../plan/planned.ts';
+import { plannedCurve } from '../../plan/planned.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 
-export interface NodeShare {
+export interface NodeAllocation {
   readonly node: string;
   readonly shards: number;
   readonly endpointsMax: number;
@@ -18,7 +18,7 @@ export interface NodeShare {
 export interface PlanView {
   readonly scenario: ValidScenario;
   readonly plan: Plan;
-  readonly nodes: readonly NodeShare[];
+  readonly nodes: readonly NodeAllocation[];
   /** The reasons why shards cannot be placed, each with its shard count. */
   readonly unplaceable: readonly { readonly reason: string; readonly shards: number }[];
   readonly targets: readonly string[];
@@ -31,7 +31,7 @@ const NODE_ROWS_MAX = 30;
 const NODE_ROWS_EACH_END = 5;
 
 /** Strips control characters, because names, targets and thresholds are untrusted text. */
-export const renderPlan = (view: PlanView): string[] => linesOf(view).map(clean);
+export const renderPlan = (view: PlanView): string[] => linesOf(view).map(sanitizeLine);
 
 function linesOf(view: PlanView): string[] {
   const { scenario, plan } = view;
@@ -121,10 +121,10 @@ const cores = (millicores: number): string => (millicores / 1000).toFixed(2);
 /** Formats a table with text aligned left and numbers aligned right. */
 export function table(header: readonly string[], rows: readonly (readonly string[])[]): string[] {
   const widths = header.map((title, column) => Math.max(title.length, ...rows.map((row) => row[column]?.length ?? 0)));
-  const isWord = header.map((_, column) => rows.every((row) => !/^[\d.-]/.test(row[column] ?? '')));
+  const isText = header.map((_, column) => rows.every((row) => !/^[\d.-]/.test(row[column] ?? '')));
   const line = (cells: readonly string[]): string =>
     cells
-      .map((cell, column) => (isWord[column] ? cell.padEnd(widths[column] ?? 0) : cell.padStart(widths[column] ?? 0)))
+      .map((cell, column) => (isText[column] ? cell.padEnd(widths[column] ?? 0) : cell.padStart(widths[column] ?? 0)))
       .join('  ')
       .trimEnd();
   return [line(header), ...rows.map(line)];
@@ -135,7 +135,7 @@ function chart({ scenario, plan, columns }: PlanView): string[] {
   const labelWidth = String(plan.activeMax).length;
   const width = Math.max(20, Math.min(columns, 100) - labelWidth - 3);
   const finer = 4;
-  const { total } = curve(scenario, plan.durationMs, width * finer);
+  const { total } = plannedCurve(scenario, plan.durationMs, width * finer);
   const levels = Array.from({ length: width }, (_, column) => Math.max(...total.slice(column * finer, (column + 1) * finer)));
   const top = Math.max(1, plan.activeMax);
   const lines: string[] = [];

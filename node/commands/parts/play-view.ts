@@ -1,31 +1,31 @@
 // Formats the state of a fault injection and the result on each of its hosts, for `break`, `heal` and the console.
 
-import type { Play, PlayHost } from '../../goblin/types.ts';
+import type { Injection, InjectionHost } from '../../goblin/types.ts';
 
 /** States that most need the operator's attention come first. */
-const BY_URGENCY: readonly PlayHost['state'][] = ['stuck', 'applied', 'cued', 'unconfirmed', 'healed', 'refused'];
+const BY_URGENCY: readonly InjectionHost['state'][] = ['stuck', 'applied', 'cued', 'unconfirmed', 'healed', 'refused'];
 
-export const byUrgency = (hosts: readonly PlayHost[]): PlayHost[] =>
+export const byUrgency = (hosts: readonly InjectionHost[]): InjectionHost[] =>
   hosts.toSorted((a, b) => BY_URGENCY.indexOf(a.state) - BY_URGENCY.indexOf(b.state));
 
-export function stateOfPlay({ skipped, hosts, forMs }: Play): PlayHost['state'] | 'waiting' | 'skipped' | 'done' {
+export function stateOfInjection({ skipped, hosts, forMs }: Injection): InjectionHost['state'] | 'waiting' | 'skipped' | 'done' {
   if (skipped !== null) return 'skipped';
   const state = byUrgency(hosts)[0]?.state ?? 'waiting';
   return state === 'healed' && forMs === 0 ? 'done' : state;
 }
 
-export type HostDeed = Pick<PlayHost, 'state' | 'touched' | 'why' | 'commands'>;
+export type HostFaultResult = Pick<InjectionHost, 'state' | 'touched' | 'why' | 'commands'>;
 
 /** `isInstant` means that the fault has nothing to revert. */
-export function deedText({ state, touched, why }: HostDeed, isMoment: boolean): string {
+export function hostResultText({ state, touched, why }: HostFaultResult, isInstant: boolean): string {
   const what = touched.length === 0 ? '' : `: ${touched.join(', ')}`;
   switch (state) {
     case 'cued':
       return 'has not responded yet';
     case 'applied':
-      return `${isMoment ? 'done' : 'applied'}${what}`;
+      return `${isInstant ? 'done' : 'applied'}${what}`;
     case 'healed':
-      return `${isMoment ? 'done' : 'healed'}${what}${why === '' ? '' : ` (${why})`}`;
+      return `${isInstant ? 'done' : 'healed'}${what}${why === '' ? '' : ` (${why})`}`;
     case 'refused':
       return `refused: ${why}`;
     case 'stuck':
@@ -35,7 +35,7 @@ export function deedText({ state, touched, why }: HostDeed, isMoment: boolean): 
   }
 }
 
-export function deedLines(who: string, deed: HostDeed, isMoment = false): string[] {
-  const commands = deed.commands.length === 0 ? [] : ['  on that host, as root:', ...deed.commands.map((command) => `    ${command}`)];
-  return [`${who}: ${deedText(deed, isMoment)}`, ...commands];
+export function hostResultLines(subject: string, result: HostFaultResult, isInstant = false): string[] {
+  const commands = result.commands.length === 0 ? [] : ['  on that host, as root:', ...result.commands.map((command) => `    ${command}`)];
+  return [`${subject}: ${hostResultText(result, isInstant)}`, ...commands];
 }

@@ -10,12 +10,12 @@ import { entryPaths } from './entries.ts';
 const BUILT_FILES = ['quilt-swarm.mjs', 'worker.mjs'];
 const HASH_LENGTH = 12;
 /** Version suffix of a program that runs from its sources. */
-export const SOURCES = '+sources';
+export const SOURCES_SUFFIX = '+sources';
 
 /** Returns the version of a folder that `npm run build` wrote, or by default of this process. Sources have no hash. */
 export function programVersion(distFolder = dirname(entryPaths().node)): string {
   const files = BUILT_FILES.map((name) => join(distFolder, name));
-  if (!files.every((path) => existsSync(path))) return `${manifest.version}${SOURCES}`;
+  if (!files.every((path) => existsSync(path))) return `${manifest.version}${SOURCES_SUFFIX}`;
   const hash = createHash('sha256');
   for (const path of files) hash.update(readFileSync(path));
   return `${manifest.version}+${hash.digest('hex').slice(0, HASH_LENGTH)}`;

@@ -8,9 +8,9 @@ import type { ScenarioFiles } from '../../../scenarios/endpoint-kind.ts';
 import { parseScenario } from '../../../scenarios/parse.ts';
 import { renderNote } from '../../../scenarios/problems.ts';
 import { isAddress, quickRun } from '../../../scenarios/quick.ts';
-import { guessNote } from '../../../scenarios/read-table.ts';
+import { encodingGuessNote } from '../../../scenarios/read-table.ts';
 import { SCENARIO_BYTES_MAX } from '../../../scenarios/source-map.ts';
-import { type Total, writeTotal } from '../../../scenarios/total.ts';
+import { type LoadTotal, writeTotal } from '../../../scenarios/total.ts';
 import { unresolvedProblems } from '../../../scenarios/unresolved.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { unresolvedHosts } from '../../adapters/name-lookup.ts';
@@ -88,8 +88,8 @@ export const readScenario: ReadScenario = async ({ text, file, folder, variables
  * do not need them.
  */
 async function otherFile(name: string, text: string): Promise<Problem | null> {
-  const { noScenario } = await import('../../../scenarios/import-scenario.ts');
-  return noScenario({ name, text });
+  const { foreignFileProblem } = await import('../../../scenarios/import-scenario.ts');
+  return foreignFileProblem({ name, text });
 }
 
 /**
@@ -100,7 +100,7 @@ export async function readScenarioFile(
   path: string,
   variables: Readonly<Record<string, string>>,
   extrasFolder: string | null = null,
-  total: Total = {},
+  total: LoadTotal = {},
 ) {
   if (isAddress(path)) {
     const { text, variables: own } = quickRun(path, total);
@@ -124,7 +124,7 @@ export async function readScenarioFile(
     const other = await otherFile(path, decoded.value.text);
     return other === null ? read : fail(other);
   }
-  const notes = [...(guess === null ? [] : [{ ...guessNote(guess), file: path }]), ...read.value.scenario.notes];
+  const notes = [...(guess === null ? [] : [{ ...encodingGuessNote(guess), file: path }]), ...read.value.scenario.notes];
   for (const note of notes) err(renderNote(note));
   const { scenario } = read.value;
   const problems = unresolvedProblems(scenario, text, path, await unresolvedHosts(targetsOf(scenario).map(hostOf)));

@@ -1,9 +1,9 @@
 // The events that `reap` reports. Each is printed as a line of text, or as a JSON line with `--json`.
 
-import { CLOCK_SLACK_MS, type MarkedRun } from '../../../bootstrap/left-runs.ts';
+import { CLOCK_SKEW_ALLOWANCE_MS, type TaggedRun } from '../../../bootstrap/left-runs.ts';
 import { formatDuration } from '../../base/duration.ts';
 import type { Problem } from '../../base/errors.ts';
-import { type LeftRun, type LookedAt, placeWords } from './left-runs.ts';
+import { formatFleetRegion, type OrphanCandidate, type ScannedRegion } from './left-runs.ts';
 
 export type ReapEvent =
   | { readonly event: 'looked'; readonly place: string; readonly runs: number }
@@ -30,41 +30,41 @@ export type ReapEvent =
   | { readonly event: 'ended'; readonly run: string; readonly places: readonly string[] }
   | { readonly event: 'problem'; readonly code: string; readonly message: string; readonly hint?: string };
 
-const timeWords = (wallMs: number | null): string | null => (wallMs === null ? null : new Date(wallMs).toISOString());
+const isoTime = (wallMs: number | null): string | null => (wallMs === null ? null : new Date(wallMs).toISOString());
 
-export const foundEvent = ({ runId, place, expiresWallMs, machines, addresses, groups, disks }: MarkedRun): ReapEvent => ({
+export const foundEvent = ({ runId, place, expiresWallMs, machines, addresses, groups, disks }: TaggedRun): ReapEvent => ({
   event: 'found',
   run: runId,
-  place: placeWords(place),
+  place: formatFleetRegion(place),
   machines,
   addresses,
   groups,
   disks,
-  until: timeWords(expiresWallMs),
+  until: isoTime(expiresWallMs),
 });
 
-export const lookEvents = ({ place, runs }: LookedAt): readonly ReapEvent[] => [
-  { event: 'looked', place: placeWords(place), runs: runs.length },
+export const scanEvents = ({ place, runs }: ScannedRegion): readonly ReapEvent[] => [
+  { event: 'looked', place: formatFleetRegion(place), runs: runs.length },
   ...runs.map(foundEvent),
 ];
 
-export function leftAloneEvent({ runId, places, record, recordedEndMs, markedEndMs, launcher }: LeftRun, nowMs: number): ReapEvent {
-  const endMs = recordedEndMs ?? markedEndMs;
+export function skippedEvent({ runId, places, record, recordedEndMs, taggedEndMs, launcher }: OrphanCandidate, nowMs: number): ReapEvent {
+  const endMs = recordedEndMs ?? taggedEndMs;
   const byTime = endMs === null ? 'no-end' : endMs <= nowMs ? 'just-over' : 'within-its-time';
   return {
     event: 'left-alone',
     run: runId,
-    places: places.map(placeWords),
-    until: timeWords(endMs),
+    places: places.map(formatFleetRegion),
+    until: isoTime(endMs),
     isRecorded: record !== null,
     why: launcher === 'alive' ? 'launcher-works' : byTime,
   };
 }
 
-const WHY = {
+const SKIP_REASONS = {
   'launcher-works': () => 'its launcher is still running on this computer and will terminate it',
   'within-its-time': (until: string) => `its instances may run until ${until}`,
-  'just-over': (until: string) => `it expired at ${until}, but has ${formatDuration(CLOCK_SLACK_MS)} of grace for clock skew`,
+  'just-over': (until: string) => `it expired at ${until}, but has ${formatDuration(CLOCK_SKEW_ALLOWANCE_MS)} of grace for clock skew`,
   'no-end': () => 'it has no known expiry',
 } as const;
 
@@ -76,29 +76,33 @@ export const problemEvent = ({ code, message, hint }: Problem): ReapEvent => ({
   ...(hint === undefined ? {} : { hint }),
 });
 
-export const endedEvent = ({ runId, places }: LeftRun): ReapEvent => ({ event: 'ended', run: runId, places: places.map(placeWords) });
+export const endedEvent = ({ runId, places }: OrphanCandidate): ReapEvent => ({
+  event: 'ended',
+  run: runId,
+  places: places.map(formatFleetRegion),
+});
 
 const counted = (count: number, one: string, more: string): string[] => (count === 0 ? [] : [`${count} ${count === 1 ? one : more}`]);
 
-export function sentenceOf(event: ReapEvent): string {
+export function formatReapEvent(event: ReapEvent): string {
   switch (event.event) {
     case 'looked':
       return `scanned ${event.place}: ${event.runs === 0 ? 'no resources are tagged by quilt-swarm' : `${event.runs} ${event.runs === 1 ? 'run has' : 'runs have'} resources there`}`;
     case 'found': {
       const { machines, addresses, groups, disks, until } = event;
-      const things = [
+      const resources = [
         ...counted(machines, 'machine', 'machines'),
         ...counted(addresses, 'address', 'addresses'),
         ...counted(groups, 'group', 'groups'),
         ...counted(disks, 'disk', 'disks'),
       ];
-      return `run ${event.run} has ${things.join(', ')} in ${event.place}, ${until === null ? 'with no expiry tag' : `until ${until}`}`;
+      return `run ${event.run} has ${resources.join(', ')} in ${event.place}, ${until === null ? 'with no expiry tag' : `until ${until}`}`;
     }
     case 'nothing-recorded':
       return `no launches are recorded in ${event.folders.join(' or ')}; use --on CLOUD:REGION to scan a provider`;
     case 'left-alone': {
       const places = event.isRecorded ? '' : event.places.map((place) => ` --on ${place.replace(' ', ':')}`).join('');
-      return `run ${event.run} is skipped: ${WHY[event.why](event.until ?? '')} (reap ${event.run}${places} terminates it now)`;
+      return `run ${event.run} is skipped: ${SKIP_REASONS[event.why](event.until ?? '')} (reap ${event.run}${places} terminates it now)`;
     }
     case 'ended':
       return `run ${event.run}: nothing is left in ${event.places.join(', ')}`;

@@ -5,16 +5,16 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import type { Manifest } from '../../core/messages.ts';
-import type { Play } from '../../goblin/types.ts';
+import type { Injection } from '../../goblin/types.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { plannedFromCurve } from '../../plan/planned.ts';
 import { WINDOWS_ABSENT_HINT } from '../../report/absent-windows.ts';
 import { type Aggregate, type AggregateInit, claimKey, hasWindow } from '../../report/aggregate.ts';
 import type { AnalyzedRun } from '../../report/analysis/analyze.ts';
-import { CLOCK_SLACK_MS, hasClockFlaws } from '../../report/analysis/missing.ts';
-import type { FoldTerms } from '../../report/fold-premises.ts';
-import { labelSelectors, type PlaceRules, placeMetrics } from '../../report/places.ts';
-import { ANY_TIME, type RunFold } from '../../report/run-fold.ts';
+import { CLOCK_SLACK_MS, hasClockProblems } from '../../report/analysis/missing.ts';
+import type { AggregationFacts } from '../../report/fold-premises.ts';
+import { type LocationRules, labelSelectors, locationMetrics } from '../../report/places.ts';
+import { ANY_TIME, type RunAggregation } from '../../report/run-fold.ts';
 import { summarize } from '../../report/summary.ts';
 import { withArtifacts } from '../../report/summary-artifacts.ts';
 import type { NodeFacts, SavedFacts, SummaryFacts } from '../../report/summary-facts.ts';
@@ -22,22 +22,22 @@ import type { Summary } from '../../report/summary-types.ts';
 import { targetAddresses } from '../../report/target-addresses.ts';
 import { loadEndpointTypes } from '../../runtime/registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { type FoldOptions, foldRun } from './fold-run.ts';
+import { type AggregateRunOptions, aggregateRun } from './fold-run.ts';
 import { reproductionOf, secretsOf } from './reproduction.ts';
-import { accountOf, type RunAccount, readJson } from './run-account.ts';
-import { readStarted } from './started.ts';
+import { type RunMetadata, readJson, selectRunMetadata } from './run-account.ts';
+import { readStartRecord } from './started.ts';
 import { withStoredVerdict } from './stored-verdict.ts';
 
-export interface RebuiltReport extends AnalyzedRun, Pick<RunFold, 'details' | 'watched' | 'windowsResumed'> {
+export interface RebuiltReport extends AnalyzedRun, Pick<RunAggregation, 'details' | 'watched' | 'windowsResumed'> {
   readonly unreadableWindows: number;
 }
 
 /** Upper limit on the time that an endpoint takes to leave, beyond the plan's graceful stop. */
 const LEAVING_MS_MAX = 60_000;
 
-function placesOf({ nodes, types, thresholds }: SummaryFacts): PlaceRules {
+function regionRulesOf({ nodes, types, thresholds }: SummaryFacts): LocationRules {
   const labels = new Map(nodes.map((node) => [node.node, node.labels]));
-  const kept = new Set(placeMetrics(types));
+  const kept = new Set(locationMetrics(types));
   const selectors = labelSelectors(thresholds, types);
   return { labelsOf: (node) => labels.get(node) ?? {}, isKept: (metric) => kept.has(metric), selectors: () => selectors };
 }
@@ -47,7 +47,7 @@ function rulesOf(known: SavedFacts | null): AggregateInit {
   const isWinner = (claimId: string, node: string): boolean => !lost.has(claimKey(claimId, node));
   const scouts = new Set(known?.facts.nodes.flatMap(({ node, isScout }) => (isScout ? node : [])));
   const isScout = (node: string): boolean => scouts.has(node);
-  return { isWinner, isScout, ...(known === null ? {} : { places: placesOf(known.facts) }) };
+  return { isWinner, isScout, ...(known === null ? {} : { places: regionRulesOf(known.facts) }) };
 }
 
 function entryLines(folder: string): string[] {
@@ -56,7 +56,11 @@ function entryLines(folder: string): string[] {
 }
 
 /** Returns the run's members and time range, from its metadata or else from its log. */
-function boundsOf(folder: string, facts: SummaryFacts | undefined, manifest: Manifest | null): Pick<FoldTerms, 'members' | 'possible'> {
+function membersAndTimeOf(
+  folder: string,
+  facts: SummaryFacts | undefined,
+  manifest: Manifest | null,
+): Pick<AggregationFacts, 'members' | 'possible'> {
   const authors = (): string[] => entryLines(folder).flatMap((line) => /"author":"([^"]+)"/.exec(line)?.[1] ?? []);
   const members = new Map(facts?.nodes.map(({ node, windowLast }) => [node, windowLast]) ?? authors().map((node) => [node, 0]));
   const t0Ms = facts?.t0SwarmMs ?? decidedStart(folder);
@@ -78,10 +82,10 @@ function decidedStart(folder: string): number | null {
 }
 
 /** End message of a run whose coordinator was lost before it evaluated the run. */
-export const UNJUDGED = 'this run was never evaluated: its thresholds and planned load are unknown';
+export const NOT_EVALUATED_MESSAGE = 'this run was never evaluated: its thresholds and planned load are unknown';
 
 /** Only nodes that took part in a fault have a known name. */
-function partialNodes({ nodes }: Aggregate, plays: readonly Play[]): NodeFacts[] {
+function partialNodes({ nodes }: Aggregate, plays: readonly Injection[]): NodeFacts[] {
   const hosts = new Map(plays.flatMap((play) => play.hosts.map((host) => [host.node, host])));
   return [...nodes.keys()].sort().map((node) => ({
     node,
@@ -96,8 +100,8 @@ function partialNodes({ nodes }: Aggregate, plays: readonly Play[]): NodeFacts[]
 }
 
 /** Builds partial metadata for a run that was never evaluated. */
-async function partialFacts(folder: string, manifest: Manifest | null, { aggregate, loaded }: RunFold): Promise<SummaryFacts> {
-  const plays = readJson<Play[]>(join(folder, RUN_FILES.plays)) ?? [];
+async function partialFacts(folder: string, manifest: Manifest | null, { aggregate, loaded }: RunAggregation): Promise<SummaryFacts> {
+  const plays = readJson<Injection[]>(join(folder, RUN_FILES.plays)) ?? [];
   const types = [...(await loadEndpointTypes()).values()].map(({ type, metrics }) => ({ type, metrics }));
   const { oldestStartMs, newestStartMs } = aggregate;
   const all = Number.isFinite(oldestStartMs) ? { fromMs: oldestStartMs, toMs: newestStartMs + 1000 } : null;
@@ -114,7 +118,7 @@ async function partialFacts(folder: string, manifest: Manifest | null, { aggrega
     endSwarmMs: span?.toMs ?? null,
     plannedDurationMs: 0,
     end: 'coordinator-lost',
-    endMessage: UNJUDGED,
+    endMessage: NOT_EVALUATED_MESSAGE,
     onNodeLoss: manifest?.onNodeLoss ?? { kind: 'reassign' },
     groups: [...aggregate.groups.keys()].sort().map((group) => ({ group, type: '', livesDue: 0, activePeakPlanned: 0 })),
     meetingsPlanned: 0,
@@ -145,7 +149,7 @@ function widened(facts: SummaryFacts, aggregate: Aggregate): SummaryFacts {
 export function timesOf(
   facts: SummaryFacts,
   summary: Summary,
-  { aggregate, loaded }: RunFold,
+  { aggregate, loaded }: RunAggregation,
 ): Pick<AnalyzedRun, 't0SwarmMs' | 'plannedAt' | 'stretch'> {
   const endMs = facts.t0SwarmMs === null || facts.endSwarmMs === null ? Number.POSITIVE_INFINITY : facts.endSwarmMs - facts.t0SwarmMs;
   const t0SwarmMs = facts.t0SwarmMs ?? 0;
@@ -156,15 +160,15 @@ export function timesOf(
 }
 
 /** Reads a folder's run metadata and manifest. */
-export function readFacts(folder: string): RunAccount & { manifest: Manifest | null; terms: FoldTerms } {
+export function readFacts(folder: string): RunMetadata & { manifest: Manifest | null; terms: AggregationFacts } {
   const manifest = readJson<Manifest>(join(folder, RUN_FILES.manifest));
-  const account = accountOf(folder, manifest?.runId);
-  const { known } = account;
-  return { ...account, manifest, terms: { rules: rulesOf(known), ...boundsOf(folder, known?.facts, manifest) } };
+  const metadata = selectRunMetadata(folder, manifest?.runId);
+  const { known } = metadata;
+  return { ...metadata, manifest, terms: { rules: rulesOf(known), ...membersAndTimeOf(folder, known?.facts, manifest) } };
 }
 
 /** Rebuilds the summary of a run folder from its windows. */
-export async function rebuildReport(folder: string, options: FoldOptions = {}): Promise<Result<RebuiltReport>> {
+export async function rebuildReport(folder: string, options: AggregateRunOptions = {}): Promise<Result<RebuiltReport>> {
   if (existsSync(join(folder, RUN_FILES.fetchedAnalysis)))
     return fail({
       code: 'QUILT_NO_WINDOWS',
@@ -179,14 +183,14 @@ export async function rebuildReport(folder: string, options: FoldOptions = {}): 
       hint: `specify a run folder, which contains ${RUN_FILES.windows}`,
     });
   }
-  const folded = await foldRun(folder, terms, options, copies);
-  const { aggregate, flaws, details, watched, windowsResumed } = folded;
-  const facts = known === null ? await partialFacts(folder, manifest, folded) : widened(known.facts, aggregate);
-  const recomputed = written ?? summarize(aggregate, facts, hasClockFlaws(flaws));
+  const aggregated = await aggregateRun(folder, terms, options, copies);
+  const { aggregate, flaws, details, watched, windowsResumed } = aggregated;
+  const facts = known === null ? await partialFacts(folder, manifest, aggregated) : widened(known.facts, aggregate);
+  const recomputed = written ?? summarize(aggregate, facts, hasClockProblems(flaws));
   // The summary of a node that evaluated the run alone is not final.
   const summarized = known !== null && copies.length === 0 ? withStoredVerdict(recomputed, folder) : recomputed;
-  const judged = known?.artifacts === undefined ? summarized : withArtifacts(summarized, known.artifacts);
-  const summary = factsFlaw === null ? judged : { ...judged, files: [{ what: 'run folder', path: folder }] };
+  const evaluated = known?.artifacts === undefined ? summarized : withArtifacts(summarized, known.artifacts);
+  const summary = factsFlaw === null ? evaluated : { ...evaluated, files: [{ what: 'run folder', path: folder }] };
   const secrets = secretsOf(folder);
   return ok({
     summary,
@@ -197,11 +201,11 @@ export async function rebuildReport(folder: string, options: FoldOptions = {}): 
     windowsResumed,
     factsFlaw,
     unreadableWindows: flaws.unreadable,
-    ...timesOf(facts, summary, folded),
+    ...timesOf(facts, summary, aggregated),
     types: facts.types,
     secrets,
     // Without the record of the command, the secrets that a hostname may contain are unknown.
-    ...(manifest === null || readStarted(folder) === null ? {} : { targets: targetAddresses(manifest.targets, secrets) }),
+    ...(manifest === null || readStartRecord(folder) === null ? {} : { targets: targetAddresses(manifest.targets, secrets) }),
     reproduction: reproductionOf(folder, manifest?.bundleHash ?? null),
   });
 }

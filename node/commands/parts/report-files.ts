@@ -38,13 +38,13 @@ export function fileArgument(text: string, previous: readonly ReportFile[] = [])
   return [...previous, { format, path }];
 }
 
-export interface Mark {
+export interface AnnotationFlag {
   readonly since: 'start' | 'epoch';
   readonly ms: number;
   readonly text: string;
 }
 
-export function markArgument(argument: string, previous: readonly Mark[] = []): Mark[] {
+export function annotationArgument(argument: string, previous: readonly AnnotationFlag[] = []): AnnotationFlag[] {
   const [, time = '', text = ''] = /^([^=]+)=(.+)$/s.exec(argument) ?? [];
   const isDate = /^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:?\d\d)$/.test(time);
   const ms = isDate ? Date.parse(time) : parseDuration(time);
@@ -56,8 +56,8 @@ export function markArgument(argument: string, previous: readonly Mark[] = []): 
 }
 
 /** Converts annotations to chart markers, and warns about those outside the run. */
-export function placeMarks(marks: readonly Mark[], { startedWallMs, durationMs }: RunSummary): Marker[] {
-  return marks.flatMap(({ since, ms, text }) => {
+export function toAnnotationMarkers(annotations: readonly AnnotationFlag[], { startedWallMs, durationMs }: RunSummary): Marker[] {
+  return annotations.flatMap(({ since, ms, text }) => {
     const atMs = since === 'start' ? ms : ms - (startedWallMs ?? 0);
     if (atMs >= 0 && atMs <= durationMs) return { atMs, kind: 'deployment', text };
     err(`the annotation "${text}" is outside the run and is ignored`);
@@ -87,7 +87,7 @@ export function writeReportFile({ format, path }: ReportFile, analysis: Analysis
 }
 
 /** Writes the default page into the run folder, or into the working folder if that fails or there is none. */
-export function writeUsualPage(folder: string | null, analysis: Analysis, run: AnalyzedRun | null): void {
+export function writeDefaultPage(folder: string | null, analysis: Analysis, run: AnalyzedRun | null): void {
   if (folder !== null && writeReportFile({ format: 'html', path: join(folder, PAGE) }, analysis, run) === null) return;
   const problem = writeReportFile({ format: 'html', path: PAGE }, analysis, run);
   if (problem !== null) err(`${problem.message}; ${problem.hint}`);

@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, ok, type Result } from '../../base/errors.ts';
-import { analyze } from '../../report/analysis/analyze.ts';
+import { analyzeRun } from '../../report/analysis/analyze.ts';
 import { watchRequests } from '../../report/analysis/changes-requests.ts';
 import { reportPage } from '../../report/page/report-page.ts';
 import { CHECKPOINT_WINDOWS_MIN } from '../../runtime/checkpoint-file.ts';
@@ -14,7 +14,7 @@ import { readFetchedReport } from './coordinator-analysis.ts';
 import { rebuildReport } from './rebuild-report.ts';
 import { secretsOf } from './reproduction.ts';
 import { openSources } from './sources.ts';
-import { lostPlace, storedPlace } from './stored-run.ts';
+import { lostRunFolder, storedReportFolder } from './stored-run.ts';
 
 export interface ReportHtml {
   readonly runId: string;
@@ -23,20 +23,20 @@ export interface ReportHtml {
 
 /** `folder` is a run folder or a node's data folder. Fails with QUILT_NO_SUMMARY while the run is still active. */
 export async function reportHtmlOf(folder: string): Promise<Result<ReportHtml>> {
-  const stored = storedPlace(folder) ?? lostPlace(folder);
+  const stored = storedReportFolder(folder) ?? lostRunFolder(folder);
   if (stored === null)
     return fail({ code: 'QUILT_NO_SUMMARY', message: 'this run has no report yet', hint: 'try again when the run has finished' });
-  const place = existsSync(join(folder, RUN_FILES.windows)) ? folder : stored;
-  const fetched = readFetchedReport(place, folder);
+  const location = existsSync(join(folder, RUN_FILES.windows)) ? folder : stored;
+  const fetched = readFetchedReport(location, folder);
   if (fetched !== null) return ok({ runId: fetched.summary.run.runId, html: reportPage(fetched.analysis()) });
   const watch = watchRequests([...(await loadEndpointTypes()).values()], CHECKPOINT_WINDOWS_MIN);
-  const [rebuilt, sources] = await Promise.all([rebuildReport(place, { onWindow: watch.onWindow }), openSources({})]);
+  const [rebuilt, sources] = await Promise.all([rebuildReport(location, { onWindow: watch.onWindow }), openSources({})]);
   if (!rebuilt.ok) return rebuilt;
   if (!sources.ok) return sources;
   const { summary, t0SwarmMs, watched, details, windowsResumed } = rebuilt.value;
-  const readings = await sources.value.pull({ folder: place, summary, t0SwarmMs, watched });
+  const readings = await sources.value.pull({ folder: location, summary, t0SwarmMs, watched });
   const requests = windowsResumed === 0 ? watch.finish(t0SwarmMs) : undefined;
   // Only the run folder records the variables, even if the report comes from a node's folder inside it.
-  const analysis = analyze({ ...rebuilt.value, requests, secrets: secretsOf(folder) }, details, readings);
+  const analysis = analyzeRun({ ...rebuilt.value, requests, secrets: secretsOf(folder) }, details, readings);
   return ok({ runId: summary.run.runId, html: reportPage(analysis) });
 }

@@ -4,22 +4,22 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { secretsAmong } from '../../base/secrets.ts';
-import { words } from '../../base/shell-words.ts';
+import { secretValuesOf } from '../../base/secrets.ts';
+import { shellJoin } from '../../base/shell-words.ts';
 import type { Reproduction } from '../../report/analysis/types.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { readStarted, type StartedRecord, wordsAgain } from './started.ts';
+import { readStartRecord, rerunArgs, type StartRecord } from './started.ts';
 
 const HIDDEN = '...';
-const OPEN_FLAGS =
+const PUBLIC_FLAGS =
   /^(-n|--(nodes|workers|users|viewers|rate|for|on|mix|seed-on|spot-share|machines-max|max-(cost|wall)|on-(node|coordinator)-loss|scout))$/;
 const NAMING_FLAGS = /^(-e|--(variable|tag|label|out))$/;
 const BARE_FLAGS = /^--reserve-addresses$/;
 /** Matches both name and value, because a bare number could be a PIN or a meeting ID. */
-const OPEN_VARIABLE = /^(users|viewers|callers|people|phones|meetings|rooms|peak|rate|time|duration|hours)=\d{1,5}(ms|s|m|h)?$/i;
+const PUBLIC_VARIABLE = /^(users|viewers|callers|people|phones|meetings|rooms|peak|rate|time|duration|hours)=\d{1,5}(ms|s|m|h)?$/i;
 
 function shownValue(flag: string, value: string): string {
-  if (OPEN_FLAGS.test(flag) || (/^(-e|--variable)$/.test(flag) && OPEN_VARIABLE.test(value))) return value;
+  if (PUBLIC_FLAGS.test(flag) || (/^(-e|--variable)$/.test(flag) && PUBLIC_VARIABLE.test(value))) return value;
   return `${(NAMING_FLAGS.test(flag) && /^[\w.-]+=/.exec(value)?.[0]) || ''}${HIDDEN}`;
 }
 
@@ -30,18 +30,18 @@ function shownScenario(word: string): string {
   return `${url.protocol}//${url.host}/${url.pathname.length > 1 || url.search !== '' ? HIDDEN : ''}`;
 }
 
-export function commandWithoutSecrets(started: StartedRecord): string {
+export function commandWithoutSecrets(started: StartRecord): string {
   const shown = ['quilt-swarm', started.verb];
   /** The flag that expects the next word as its value. A value may itself look like a flag. */
   let open: string | null = null;
-  for (const word of wordsAgain(started).slice(1)) {
+  for (const word of rerunArgs(started).slice(1)) {
     const parts: readonly (string | undefined)[] = (open === null && /^(--[a-z\d-]+|-[a-zA-Z])(?:=?(.+))?$/s.exec(word)) || [];
     const [, flag, value] = parts;
     if (flag !== undefined) shown.push(flag, ...(value === undefined ? [] : [shownValue(flag, value)]));
     else shown.push(word === started.scenario ? shownScenario(word) : shownValue(open ?? '', word));
     open = flag !== undefined && value === undefined && !BARE_FLAGS.test(flag) ? flag : null;
   }
-  return words(...shown);
+  return shellJoin(...shown);
 }
 
 /** Reads the seed from the scenario's text, because not every copy of a run has its variables. */
@@ -53,9 +53,10 @@ function seedOf(folder: string): string | null {
 }
 
 /** Returns the values of -e variables with secret-like names. `where` is a run folder or the summary in one. */
-export const secretsOf = (where: string): string[] => secretsAmong((readStarted(where) ?? readStarted(dirname(where)))?.variables ?? {});
+export const secretsOf = (where: string): string[] =>
+  secretValuesOf((readStartRecord(where) ?? readStartRecord(dirname(where)))?.variables ?? {});
 
 export function reproductionOf(folder: string, bundleHash: string | null): Reproduction {
-  const started = readStarted(folder);
+  const started = readStartRecord(folder);
   return { command: started === null ? null : commandWithoutSecrets(started), seed: seedOf(folder), bundleHash };
 }

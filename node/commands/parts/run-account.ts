@@ -7,9 +7,9 @@ import { join, relative } from 'node:path';
 import type { SavedFacts } from '../../report/summary-facts.ts';
 import { SUMMARY_VERSION, type Summary } from '../../report/summary-types.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { nodePlaces } from './stored-run.ts';
+import { nodeReportFolders } from './stored-run.ts';
 
-export interface RunAccount {
+export interface RunMetadata {
   readonly known: SavedFacts | null;
   /** The stored summary, used in place of missing metadata. */
   readonly written?: Summary;
@@ -36,12 +36,12 @@ function factsIn(place: string): SavedFacts | null {
 const isOfSwarm = (saved: SavedFacts | null): boolean => saved !== null && saved.facts.madeAloneBy === undefined;
 
 /** `runId` is the ID in the folder's manifest. */
-export function accountOf(folder: string, runId: string | undefined): RunAccount {
+export function selectRunMetadata(folder: string, runId: string | undefined): RunMetadata {
   const own = factsIn(folder);
   if (isOfSwarm(own)) return { known: own, factsFlaw: null, copies: [] };
-  const places = nodePlaces(folder);
-  const copies = places.map((place) => join(place, RUN_FILES.windows)).filter(existsSync);
-  const others = places.map((place) => ({ place, saved: factsIn(place) })).filter(({ saved }) => saved && saved.facts.runId === runId);
+  const nodeFolders = nodeReportFolders(folder);
+  const copies = nodeFolders.map((place) => join(place, RUN_FILES.windows)).filter(existsSync);
+  const others = nodeFolders.map((place) => ({ place, saved: factsIn(place) })).filter(({ saved }) => saved && saved.facts.runId === runId);
   const successor = others.find(({ saved }) => isOfSwarm(saved));
   if (own !== null) return { known: successor?.saved ?? own, factsFlaw: null, copies };
 

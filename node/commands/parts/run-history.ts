@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } 
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
-import { type FetchOrder, fetchRun, storedRuns } from '../../artifacts/fetch-run.ts';
+import { type FetchRunRequest, fetchRun, listStoredRuns } from '../../artifacts/fetch-run.ts';
 import type { ArtifactStore } from '../../artifacts/store.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { withoutSecrets } from '../../report/secrets.ts';
@@ -20,7 +20,7 @@ import { secretsOf } from './reproduction.ts';
 import { isStoreAddress } from './stored-report.ts';
 
 type PastRun = FoundRun | UnreadRun;
-type Order = Pick<UnreadRun, 'scenario' | 'orderedWallMs'>;
+type Submission = Pick<UnreadRun, 'scenario' | 'orderedWallMs'>;
 
 /** Allows for CI systems that extract each build's runs into a separate folder. */
 const DEPTH_MAX = 4;
@@ -51,12 +51,12 @@ function readRun(where: string, path: string): PastRun {
     : { where, summary: withoutSecrets(summary, secretsOf(path)) };
 }
 
-const manifestShape = z.object({ scenarioName: z.string(), submittedWallMs: z.number() });
+const manifestSchema = z.object({ scenarioName: z.string(), submittedWallMs: z.number() });
 
 /** Returns null if there is no manifest. */
-function orderIn(path: string): Order | null {
+function submissionIn(path: string): Submission | null {
   try {
-    const { scenarioName, submittedWallMs } = manifestShape.parse(JSON.parse(readFileSync(path, 'utf8')));
+    const { scenarioName, submittedWallMs } = manifestSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
     return { scenario: scenarioName, orderedWallMs: submittedWallMs };
   } catch {
     return null;
@@ -64,7 +64,7 @@ function orderIn(path: string): Order | null {
 }
 
 /** Without a manifest, the time comes from the folder name (`runFolderName`). */
-function orderByName(folder: string): Order {
+function submissionByName(folder: string): Submission {
   const [, hour, minute, second] = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)-/.exec(basename(folder)) ?? [];
   return hour === undefined ? {} : { orderedWallMs: Date.parse(`${hour}:${minute}:${second}Z`) || 0 };
 }
@@ -74,10 +74,10 @@ function runsBelow(folder: string, depth: number): PastRun[] {
   const has = (name: string): boolean => existsSync(join(folder, name));
   // No time is set, so that it never counts as the newest run.
   if (has('size.json')) return [{ where: folder, why: 'a capacity search' }];
-  const ordered = orderIn(join(folder, RUN_FILES.manifest));
-  if (ordered !== null || [RUN_FILES.summary, RUN_FILES.windows, RUN_FILES.started].some(has)) {
+  const submission = submissionIn(join(folder, RUN_FILES.manifest));
+  if (submission !== null || [RUN_FILES.summary, RUN_FILES.windows, RUN_FILES.started].some(has)) {
     const run = has(RUN_FILES.summary) ? readRun(folder, join(folder, RUN_FILES.summary)) : { where: folder, why: NO_SUMMARY };
-    return [{ ...run, ...(ordered ?? orderByName(folder)) }];
+    return [{ ...run, ...(submission ?? submissionByName(folder)) }];
   }
   try {
     return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
@@ -92,14 +92,14 @@ function runsBelow(folder: string, depth: number): PastRun[] {
 
 /** Applies `read` to each node's copy of a file. Returns an Error if a copy cannot be decompressed. */
 async function storedCopies<T>(
-  order: Pick<FetchOrder, 'store' | 'runId' | 'signal'>,
+  order: Pick<FetchRunRequest, 'store' | 'runId' | 'signal'>,
   name: string,
   read: (path: string) => T,
 ): Promise<Result<readonly T[]> | Error> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-trend-'));
   try {
     const fetched = await fetchRun({ ...order, folder, isWanted: (source) => source === name || source === `report/${name}` });
-    return fetched.ok ? ok(fetched.value.files.filter(({ isWhole }) => isWhole).map(({ path }) => read(path))) : fetched;
+    return fetched.ok ? ok(fetched.value.files.filter(({ isComplete }) => isComplete).map(({ path }) => read(path))) : fetched;
   } catch (error) {
     return error as Error;
   } finally {
@@ -114,17 +114,17 @@ async function storedRun(store: ArtifactStore, runId: string, signal: AbortSigna
     read instanceof Error ? ok([{ where, why: `its summary cannot be decompressed: ${read.message}` }]) : read;
   if (!copies.ok) return copies;
   // Prefer the swarm's summary, because a partitioned node writes its own.
-  const judged = copies.value.findLast((copy) => 'summary' in copy && copy.summary.run.madeAloneBy === undefined);
-  const run = judged ?? copies.value.at(-1) ?? { where, why: NO_SUMMARY };
+  const swarmSummary = copies.value.findLast((copy) => 'summary' in copy && copy.summary.run.madeAloneBy === undefined);
+  const run = swarmSummary ?? copies.value.at(-1) ?? { where, why: NO_SUMMARY };
   if ('summary' in run && run.summary.run.startedWallMs !== null) return ok(run);
-  const orders = await storedCopies({ store, runId, signal }, RUN_FILES.manifest, orderIn);
-  if (orders instanceof Error) return ok(run);
-  return orders.ok ? ok({ ...run, ...orders.value.find((order) => order !== null) }) : orders;
+  const submissions = await storedCopies({ store, runId, signal }, RUN_FILES.manifest, submissionIn);
+  if (submissions instanceof Error) return ok(run);
+  return submissions.ok ? ok({ ...run, ...submissions.value.find((order) => order !== null) }) : submissions;
 }
 
 async function runsIn(store: ArtifactStore): Promise<Result<readonly PastRun[]>> {
   const { signal } = new AbortController();
-  const ids = await storedRuns(store, signal);
+  const ids = await listStoredRuns(store, signal);
   if (!ids.ok) return ids;
   const runs: PastRun[] = [];
   for (const runId of ids.value) {

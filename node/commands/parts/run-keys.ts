@@ -3,40 +3,40 @@
 
 import { actionsOf, createLoadControl, KEYS_HELP, type KeyAction } from '../../../tools/scoreboard/keys.ts';
 import { listenToKeys } from '../../adapters/keyboard.ts';
-import type { Order } from '../../core/messages.ts';
+import type { OperatorCommand } from '../../core/messages.ts';
 import type { StatusView } from '../../runtime/node-status.ts';
 
 export interface RunKeysInit {
   readonly runId: string | (() => string);
   /** Signs the command and submits it to the swarm. */
-  readonly give: (order: Order) => void;
+  readonly sendCommand: (order: OperatorCommand) => void;
   /** Returns null while the status is unknown. */
   readonly status: () => StatusView | null;
   /** Handles Ctrl-C, which raw mode delivers as a key instead of a signal. */
   readonly interrupt: () => void;
-  readonly say: (text: string) => void;
+  readonly print: (text: string) => void;
 }
 
 /** Lead time, so that every node receives a scale command before it takes effect. On one machine, the log needs only a fraction of it. */
-const AHEAD_MS = 1500;
+const SCALE_LEAD_MS = 1500;
 
-export function listenToRunKeys({ runId: run, give, status, interrupt, say }: RunKeysInit): () => void {
+export function listenToRunKeys({ runId: run, sendCommand, status, interrupt, print }: RunKeysInit): () => void {
   const load = createLoadControl();
   const runIdNow = (): string => (typeof run === 'string' ? run : run());
 
   const scale = (action: KeyAction): void => {
     const { phase, sinceT0Ms } = status() ?? { phase: 'forming', sinceT0Ms: null };
-    if (phase !== 'running' || sinceT0Ms === null) return say('the load can only be changed while it is running');
+    if (phase !== 'running' || sinceT0Ms === null) return print('the load can only be changed while it is running');
     const factor = load.factorAfter(action);
     if (factor === null) return;
-    give({ order: 'scale', runId: runIdNow(), scale: { group: '*', factor, atMs: Math.max(0, sinceT0Ms) + AHEAD_MS } });
-    say(load.isPaused() ? 'pausing; press p to resume' : `setting the load to ${Math.round(factor * 100)} % of the plan`);
+    sendCommand({ order: 'scale', runId: runIdNow(), scale: { group: '*', factor, atMs: Math.max(0, sinceT0Ms) + SCALE_LEAD_MS } });
+    print(load.isPaused() ? 'pausing; press p to resume' : `setting the load to ${Math.round(factor * 100)} % of the plan`);
   };
   const stop = (mode: 'drain' | 'now', key: string): void => {
     // Before the start there is nothing to drain, and no coordinator to seal the run.
     if ((status()?.phase ?? 'forming') === 'forming') return interrupt();
-    give({ order: 'stop', runId: runIdNow(), mode, reason: `key ${key}` });
-    say(mode === 'drain' ? 'draining: stopping the endpoints gracefully; press Q to stop now' : 'stopping now');
+    sendCommand({ order: 'stop', runId: runIdNow(), mode, reason: `key ${key}` });
+    print(mode === 'drain' ? 'draining: stopping the endpoints gracefully; press Q to stop now' : 'stopping now');
   };
   const perform = (action: KeyAction): void => {
     switch (action) {
@@ -51,9 +51,9 @@ export function listenToRunKeys({ runId: run, give, status, interrupt, say }: Ru
       case 'interrupt':
         return interrupt();
       case 'help':
-        return say(KEYS_HELP);
+        return print(KEYS_HELP);
       case 'suspend':
-        return say('a swarm cannot be suspended: its leases would expire');
+        return print('a swarm cannot be suspended: its leases would expire');
     }
   };
   return listenToKeys((text) => {

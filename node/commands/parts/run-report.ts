@@ -21,7 +21,7 @@ export const summaryModeOption = (): Option =>
 
 /** Returns the content of summary.txt, which is always the full summary. */
 export const summaryText = (summary: Summary): string =>
-  `${renderSummary(summary, { color: false, columns: FILE_COLUMNS, isEndless: true }).join('\n')}\n`;
+  `${renderSummary(summary, { color: false, columns: FILE_COLUMNS, isUnlimitedWidth: true }).join('\n')}\n`;
 
 interface SummaryOptions {
   readonly json: boolean;
@@ -37,5 +37,5 @@ export function showSummary(summary: Summary | null, message: string, { json, mo
     return;
   }
   if (summary === null) err(`no report: ${message}`);
-  else write(`${RENDERERS[mode](summary, { ...format, columns: columns(), isEndless: !isTty() }).join('\n')}\n`);
+  else write(`${RENDERERS[mode](summary, { ...format, columns: columns(), isUnlimitedWidth: !isTty() }).join('\n')}\n`);
 }

@@ -9,7 +9,7 @@ import type { LiveTimeline, RunReport } from '../../runtime/collector.ts';
 import { loadEndpointTypes } from '../../runtime/registry.ts';
 import { rebuildReport } from './rebuild-report.ts';
 import { summaryText } from './run-report.ts';
-import { lostPlace, storedReport, storedTimeline } from './stored-run.ts';
+import { lostRunFolder, storedReport, storedTimeline } from './stored-run.ts';
 
 interface Results extends LiveTimeline {
   readonly report: RunReport;
@@ -17,7 +17,7 @@ interface Results extends LiveTimeline {
 
 let last: { readonly place: string; readonly made: Promise<Result<Results>> } | null = null;
 
-async function make(place: string): Promise<Result<Results>> {
+async function rebuild(place: string): Promise<Result<Results>> {
   const rebuilt = await rebuildReport(place);
   if (!rebuilt.ok) return rebuilt;
   const { summary, aggregate, t0SwarmMs, plannedAt } = rebuilt.value;
@@ -29,22 +29,22 @@ async function make(place: string): Promise<Result<Results>> {
   });
 }
 
-async function ofLost(folder: string): Promise<Results | null> {
-  const place = lostPlace(folder);
+async function rebuildLostRun(folder: string): Promise<Results | null> {
+  const place = lostRunFolder(folder);
   if (place === null) return null;
-  if (last?.place !== place) last = { place, made: make(place) };
+  if (last?.place !== place) last = { place, made: rebuild(place) };
   const made = await last.made;
   return made.ok ? made.value : null;
 }
 
 /** Returns null if no report is readable yet. A later call may succeed. */
 export async function reportOf(folder: string): Promise<RunReport | null> {
-  return storedReport(folder) ?? (await ofLost(folder))?.report ?? null;
+  return storedReport(folder) ?? (await rebuildLostRun(folder))?.report ?? null;
 }
 
 /** `name` identifies the run in the problem. Fails with QUILT_NO_TIMELINE. */
 export async function timelineOf(folder: string, name = folder): Promise<Result<LiveTimeline>> {
   const stored = storedTimeline(folder, name);
-  const lost = stored.ok ? null : await ofLost(folder);
+  const lost = stored.ok ? null : await rebuildLostRun(folder);
   return lost === null ? stored : ok({ timeline: lost.timeline, heat: lost.heat });
 }

@@ -6,24 +6,24 @@ import { formatDuration } from '../../base/duration.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { Labels } from '../../plan/fault-types.ts';
 import { labelsText } from '../../plan/fault-words.ts';
-import { nameShape } from '../../plan/option-shapes.ts';
+import { nameSchema } from '../../plan/option-shapes.ts';
 import { HOST_METRICS } from '../../report/host-metrics.ts';
 import { filesOf } from '../../runtime/registry-scan.ts';
-import { ONLY_WATCHING, readScoutFile, type ScoutFile } from '../../scout/allow-file.ts';
+import { MONITOR_ONLY, readScoutFile, type ScoutFile } from '../../scout/allow-file.ts';
 
 /** Every series carries all labels in every second. */
 const LABELS_MAX = 16;
 const LABEL_LENGTH_MAX = 64;
 const ADDRESSES_MAX = 32;
-const TAGS_OF_SERIES: ReadonlySet<string> = new Set(['group', 'overflow', ...HOST_METRICS.flatMap(({ tags = [] }) => tags)]);
+const RESERVED_TAGS: ReadonlySet<string> = new Set(['group', 'overflow', ...HOST_METRICS.flatMap(({ tags = [] }) => tags)]);
 
 function labelProblems(labels: Labels): Problem[] {
   const problem = (message: string, hint: string): Problem[] => [{ code: 'QUILT_SCOUT_LABEL', message, hint }];
   if (Object.keys(labels).length > LABELS_MAX)
     return problem(`a scout has at most ${LABELS_MAX} labels`, 'keep only those that select hosts');
   return Object.entries(labels).flatMap(([name, value]) => {
-    if (TAGS_OF_SERIES.has(name)) return problem(`the label ${name} conflicts with a metric tag`, `rename it to host_${name}`);
-    if (nameShape.safeParse(name).success && value !== '' && value.length <= LABEL_LENGTH_MAX) return [];
+    if (RESERVED_TAGS.has(name)) return problem(`the label ${name} conflicts with a metric tag`, `rename it to host_${name}`);
+    if (nameSchema.safeParse(name).success && value !== '' && value.length <= LABEL_LENGTH_MAX) return [];
     return problem(
       `${name}=${value} is not a valid label`,
       `use a name of letters, digits, dots and dashes, and a value of 1 to ${LABEL_LENGTH_MAX} characters`,
@@ -32,10 +32,10 @@ function labelProblems(labels: Labels): Problem[] {
 }
 
 /** Returns the scout file with all its labels. `given` overrides the file's labels, and `host` is the default host label. */
-export function readHost(path: string | undefined, given: Labels = {}, host = hostname()): Result<ScoutFile> {
+export function readScoutHost(path: string | undefined, given: Labels = {}, host = hostname()): Result<ScoutFile> {
   // Uses the file names, so that a scout loads no fault type until it needs one.
   const types = filesOf('faults').map((file) => file.replace(/(\/index)?\.ts$/, ''));
-  const file = path === undefined ? ok(ONLY_WATCHING) : readScoutFile(path, types);
+  const file = path === undefined ? ok(MONITOR_ONLY) : readScoutFile(path, types);
   if (!file.ok) return file;
   const labels = { host: host.slice(0, LABEL_LENGTH_MAX), ...file.value.labels, ...given };
   const problems = labelProblems(labels);
@@ -66,7 +66,7 @@ function allowedLines({ allow, processes }: ScoutFile): string[] {
   ];
 }
 
-export const hostLines = (file: ScoutFile): string[] => [
+export const scoutHostLines = (file: ScoutFile): string[] => [
   `scout ${labelsText(file.labels)}`,
   'monitors this host',
   ...row('processes', Object.keys(file.processes)),

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { childEnvironment, environmentVariable, forgetVariable } from '../../adapters/environment.ts';
+import { childEnvironment, environmentVariable, unsetVariable } from '../../adapters/environment.ts';
 
 /** A small heap, and no optimizing compilers or their threads, because a scout has no hot code. */
 const V8_FLAGS = ['--optimize-for-size', '--no-opt', '--no-maglev', '--liftoff-only', '--single-threaded'];
@@ -13,14 +13,14 @@ const V8_FLAGS = ['--optimize-for-size', '--no-opt', '--no-maglev', '--liftoff-o
 const MALLOC = { name: 'MALLOC_MMAP_THRESHOLD_', value: '16384' } as const;
 
 /** Returns only in the process that should run the scout. `argv` holds the arguments after the command name. */
-export function becomeLean(argv: readonly string[]): void {
+export function restartWithLowMemory(argv: readonly string[]): void {
   const own = fileURLToPath(import.meta.url);
   const lean = join(dirname(own), 'scout.mjs');
   const threshold = environmentVariable(MALLOC.name);
   // A service that a fault restarts must not inherit it.
-  if (own === lean && threshold === MALLOC.value) forgetVariable(MALLOC.name);
+  if (own === lean && threshold === MALLOC.value) unsetVariable(MALLOC.name);
   // execve would close the IPC channel that detects the wrapper process's death (quilt-swarm.mjs).
   if (own === lean || process.platform !== 'linux' || process.channel !== undefined || !existsSync(lean)) return;
-  const words = [process.execPath, ...V8_FLAGS, ...process.execArgv, lean, 'scout', ...argv];
-  process.execve?.(process.execPath, words, childEnvironment({ [MALLOC.name]: threshold ?? MALLOC.value }));
+  const args = [process.execPath, ...V8_FLAGS, ...process.execArgv, lean, 'scout', ...argv];
+  process.execve?.(process.execPath, args, childEnvironment({ [MALLOC.name]: threshold ?? MALLOC.value }));
 }

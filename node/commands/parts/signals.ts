@@ -10,8 +10,8 @@ import { showSummary } from './run-report.ts';
 
 const NAMES = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-export function onSignals(heard: (name: (typeof NAMES)[number]) => void): void {
-  for (const name of NAMES) process.on(name, () => heard(name));
+export function onSignals(onSignal: (name: (typeof NAMES)[number]) => void): void {
+  for (const name of NAMES) process.on(name, () => onSignal(name));
 }
 
 /**
@@ -21,12 +21,12 @@ export function onSignals(heard: (name: (typeof NAMES)[number]) => void): void {
 export function holdSignals(): () => boolean {
   let isHeld = true;
   let isInterrupted = false;
-  const hear = (): void => {
+  const onEarlySignal = (): void => {
     if (!isHeld) return;
     isInterrupted = true;
     err('stopping before the run starts; press Ctrl-C again to exit immediately');
   };
-  for (const name of NAMES) process.once(name, hear);
+  for (const name of NAMES) process.once(name, onEarlySignal);
   return () => {
     // Keep the listeners, or a signal would kill the process before the next ones are installed.
     isHeld = false;

@@ -3,32 +3,32 @@
 // completed steps are the result.
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
-import type { Order } from '../../core/messages.ts';
-import { peakOf } from '../../plan/shape.ts';
-import type { Ending, Split, Step } from '../../report/size/types.ts';
-import { stepLine } from '../../report/size/words.ts';
+import type { OperatorCommand } from '../../core/messages.ts';
+import { curvePeak } from '../../plan/shape.ts';
+import type { CpuSplit, SearchEndReason, SearchStep } from '../../report/size/types.ts';
+import { formatSearchStep } from '../../report/size/words.ts';
 import { hasSeveralTypes, type SearchPlan, type SearchProgress } from '../../runtime/capacity-search.ts';
 import type { NodeExit } from '../../runtime/node-contract.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
-import type { ConductInit } from './conduct-run.ts';
-import { makeManifest, makeRunId, sign } from './operator.ts';
+import type { DriveRunOptions } from './conduct-run.ts';
+import { makeManifest, makeRunId, signOperatorCommand } from './operator.ts';
 import { onSignals } from './signals.ts';
 import { type PreparedSearch, RAMP_MS } from './size-prepare.ts';
 
-export interface Searched {
-  readonly steps: readonly Step[];
-  readonly ending: Ending;
+export interface SearchOutcome {
+  readonly steps: readonly SearchStep[];
+  readonly ending: SearchEndReason;
   /** Null if there is only one endpoint type. */
-  readonly split: Split | null;
+  readonly split: CpuSplit | null;
   readonly left: NodeExit;
 }
 
 /** Each poll visits all nodes, so polling once per window would be quadratic. */
-const LOOK_MS = 200;
+const POLL_MS = 200;
 
 const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 
-const CUT_SHORT: Readonly<Partial<Record<Ending, string>>> = {
+const CUT_SHORT: Readonly<Partial<Record<SearchEndReason, string>>> = {
   'out-of-time': 'the time limit was reached; use a longer --for',
   interrupted: 'the search was stopped',
   'not-recovered': 'the target did not recover',
@@ -38,75 +38,75 @@ function searchPlanOf({ run, rules, criteria, reading, lengthMs }: PreparedSearc
   const groups = run.scenario.groups.map(({ name, type, load }) => ({
     name,
     type,
-    share: peakOf(load.segments) / rules.from,
+    share: curvePeak(load.segments) / rules.from,
     isWhole: load.unit === 'endpoints',
   }));
   return { rules, criteria, reading, groups, rampMs: RAMP_MS, lengthMs };
 }
 
-export async function conductSearch(init: ConductInit, prepared: PreparedSearch, say: (text: string) => void): Promise<Searched> {
-  const { seed, made, flags, runId = makeRunId() } = init;
+export async function driveSearch(init: DriveRunOptions, prepared: PreparedSearch, print: (text: string) => void): Promise<SearchOutcome> {
+  const { seed, managed, flags, runId = makeRunId() } = init;
   const { node, swarm } = seed;
   const { run, unit } = prepared;
   const { scenario, plan } = run;
-  const give = (order: Order): void => node.order(sign(swarm.swarmId, swarm.operator, order));
+  const sendCommand = (order: OperatorCommand): void => node.submitCommand(signOperatorCommand(swarm.swarmId, swarm.operator, order));
   const searchPlan = searchPlanOf(prepared);
-  const lookAtSearch = node.startSearch(searchPlan);
+  const pollSearch = node.startSearch(searchPlan);
   let progress: SearchProgress = { orders: [], steps: [], searchEnding: null, isWeighing: false, split: null, ending: null };
   /** The outcome of the search and the cost measurement together. */
-  let ending = null as Ending | null;
+  let ending = null as SearchEndReason | null;
   let givenUp: NodeExit | null = null;
   let interrupts = 0;
   let hasLeft = false;
 
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     const { phase, sinceT0Ms, nowSwarmMs, nodes, scales } = node.status();
     if (phase !== 'running' || sinceT0Ms === null) return;
-    const carriers = nodes.filter(({ load }) => load);
-    const next = await lookAtSearch({
+    const loadNodes = nodes.filter(({ load }) => load);
+    const next = await pollSearch({
       t0SwarmMs: nowSwarmMs - sinceT0Ms,
-      carriers: new Set(carriers.map((each) => each.node)),
-      hasLostCarrier: carriers.some(({ state }) => state === 'lost' || state === 'left'),
+      loadNodes: new Set(loadNodes.map((each) => each.node)),
+      hasLostLoadNode: loadNodes.some(({ state }) => state === 'lost' || state === 'left'),
       scaleCount: scales.length,
     });
     if (next === null || ending !== null) return;
-    for (const scale of next.orders) give({ order: 'scale', runId, scale });
-    for (const step of next.steps.slice(progress.steps.length)) say(stepLine(step, unit));
-    if (next.isWeighing && !progress.isWeighing) say('measuring the generator cost of each endpoint type; press Ctrl-C to skip');
+    for (const scale of next.orders) sendCommand({ order: 'scale', runId, scale });
+    for (const step of next.steps.slice(progress.steps.length)) print(formatSearchStep(step, unit));
+    if (next.isWeighing && !progress.isWeighing) print('measuring the generator cost of each endpoint type; press Ctrl-C to skip');
     [progress, ending] = [next, next.ending];
-    if (ending !== null) give({ order: 'stop', runId, mode: 'drain', reason: 'the capacity search has finished' });
+    if (ending !== null) sendCommand({ order: 'stop', runId, mode: 'drain', reason: 'the capacity search has finished' });
   };
-  const keepLooking = async (): Promise<void> => {
-    while (ending === null) await look().then(() => wait(clock, LOOK_MS));
+  const keepPolling = async (): Promise<void> => {
+    while (ending === null) await poll().then(() => wait(clock, POLL_MS));
   };
   const interrupt = (): void => {
     interrupts += 1;
     ending ??= 'interrupted';
-    made?.interrupted(interrupts, hasLeft);
+    managed?.interrupted(interrupts, hasLeft);
     if (hasLeft) return;
-    say(interrupts === 1 ? 'draining: the results so far follow; press Ctrl-C again to stop now' : 'stopping now');
-    give({ order: 'stop', runId, mode: interrupts === 1 ? 'drain' : 'now', reason: 'interrupted' });
+    print(interrupts === 1 ? 'draining: the results so far follow; press Ctrl-C again to stop now' : 'stopping now');
+    sendCommand({ order: 'stop', runId, mode: interrupts === 1 ? 'drain' : 'now', reason: 'interrupted' });
     if (interrupts > 1 || node.status().phase === 'forming') node.signal('now');
   };
   onSignals((name) => {
     interrupt();
-    if (name === 'SIGTERM' && made?.drainMsOfTerm !== undefined) clock.after(made.drainMsOfTerm, () => hasLeft || interrupt());
+    if (name === 'SIGTERM' && managed?.sigtermDrainMs !== undefined) clock.after(managed.sigtermDrainMs, () => hasLeft || interrupt());
   });
   const bundleHash = node.putBundle(run.takeBundle());
-  made?.share?.(bundleHash);
+  managed?.shareBundle?.(bundleHash);
   const { onCoordinatorLoss = scenario.policies.onCoordinatorLoss, maxCost: costUsdMax } = flags;
   const limits = { onCoordinatorLoss, wallMsMax: scenario.deadlineMs, costUsdMax };
-  give({ order: 'manifest', manifest: makeManifest({ runId, scenario, plan, bundleHash, ...scenario.policies, ...limits }) });
-  made?.watch?.(say, (why) => {
+  sendCommand({ order: 'manifest', manifest: makeManifest({ runId, scenario, plan, bundleHash, ...scenario.policies, ...limits }) });
+  managed?.watch?.(print, (why) => {
     givenUp = why;
     node.signal('now');
   });
 
-  void keepLooking();
+  void keepPolling();
   const left = await seed.exited.then((exit) => givenUp ?? exit);
   hasLeft = true;
   ending ??= left.exit === 'stoppedByOperator' ? 'interrupted' : 'swarm-failed';
-  await made?.end({ phase: node.status().phase, interrupts });
+  await managed?.end({ phase: node.status().phase, interrupts });
   const split = hasSeveralTypes(searchPlan) ? (progress.split ?? { why: CUT_SHORT[ending] ?? 'the run ended early' }) : null;
   return { steps: progress.steps, ending: progress.searchEnding ?? ending, split, left };
 }

@@ -6,7 +6,7 @@ import type { ExitName } from '../../base/errors.ts';
 import { plural } from '../../report/units.ts';
 import { dropRunFolder } from '../../runtime/run-folder.ts';
 import { composeSeedIn, saveTicket } from './compose-seed.ts';
-import type { ConductInit } from './conduct-run.ts';
+import type { DriveRunOptions } from './conduct-run.ts';
 import type { Extras } from './extras.ts';
 import { finish, finishWithProblems } from './finish.ts';
 import type { PreparedRun } from './prepare-run.ts';
@@ -24,20 +24,20 @@ export interface JoinedFlags extends RunFlags, Pick<SwarmFlags, 'coordinatorTime
 
 interface JoinedRun {
   readonly file: string;
-  readonly words: readonly string[];
+  readonly argv: readonly string[];
   readonly extras: Extras;
   readonly prepared: PreparedRun;
-  readonly conduct: (init: ConductInit) => Promise<ExitName>;
+  readonly drive: (init: DriveRunOptions) => Promise<ExitName>;
 }
 
 export async function runJoined(
-  { file, words, extras, prepared, conduct }: JoinedRun,
+  { file, argv, extras, prepared, drive }: JoinedRun,
   expectNodes: number,
   flags: JoinedFlags,
 ): Promise<void> {
   const { name, deadlineMs } = prepared.scenario;
   const isInterrupted = holdSignals();
-  const started = { scenario: file, words, variables: flags.variable, nodes: 1, with: [...flags.with] };
+  const started = { scenario: file, words: argv, variables: flags.variable, nodes: 1, with: [...flags.with] };
   const opened = startRunFolder(flags.runFolder, name, { verb: 'run', ...started });
   if (!opened.ok) return finishWithProblems(opened.problems);
   const folder = opened.value;
@@ -59,5 +59,5 @@ export async function runJoined(
   saveTicket(folder, seed.value);
   out(seed.value.ticket);
   if (!flags.quiet) err(`waiting for ${plural(expectNodes, 'node')}; on each machine: quilt-swarm join TICKET`);
-  finish(await conduct({ seed: seed.value, prepared, folder, flags, made: null }));
+  finish(await drive({ seed: seed.value, prepared, folder, flags, managed: null }));
 }

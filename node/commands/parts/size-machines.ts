@@ -6,20 +6,20 @@ import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
 import type { Shard } from '../../plan/plan-types.ts';
 import { sum } from '../../report/numbers.ts';
 import { generatorCores } from '../../report/size/answers.ts';
-import type { GeneratorSize, Split, Step } from '../../report/size/types.ts';
+import type { CpuSplit, GeneratorSize, SearchStep } from '../../report/size/types.ts';
 import type { LaunchedPlan } from './launch-cost.ts';
-import { machinesFor, wordsOf } from './machine-mix.ts';
+import { formatOnFlags, selectInstances } from './machine-mix.ts';
 import { currentPrices } from './price-tables.ts';
 import type { PreparedSearch } from './size-prepare.ts';
 
 /** Returns the first region of each provider. */
-const usualPlaces = (): string[] =>
+const defaultRegions = (): string[] =>
   [...currentPrices().values()].flatMap(({ provider, regions: [first], isOwn }) =>
     isOwn || !first ? [] : [`${provider}:${first.region}`],
   );
 
 /** Returns the plan with `factor` times the endpoints, at their declared costs. */
-export function stretched({ scenario, plan }: LaunchedPlan, factor: number): LaunchedPlan {
+export function scaledPlan({ scenario, plan }: LaunchedPlan, factor: number): LaunchedPlan {
   const shards = plan.shards
     .filter(({ kind }) => kind === 'endpoints')
     .map((shard) => ({
@@ -32,19 +32,19 @@ export function stretched({ scenario, plan }: LaunchedPlan, factor: number): Lau
 
 const costOf = (shards: readonly Shard[]): number => sum(shards.map(({ costMillicores }) => costMillicores));
 
-export const machinesAt = (planned: LaunchedPlan, mix: readonly string[]): ReturnType<typeof machinesFor> =>
-  machinesFor(planned, { on: [], mix, spotShare: 0, machinesMax: INSTANCES_MAX });
+export const instancesInRegions = (planned: LaunchedPlan, mix: readonly string[]): ReturnType<typeof selectInstances> =>
+  selectInstances(planned, { on: [], mix, spotShare: 0, machinesMax: INSTANCES_MAX });
 
 /** Returns null if no step passed. */
 export async function generatorSize(
   { run, rules }: PreparedSearch,
-  { steps, split }: { readonly steps: readonly Step[]; readonly split: Split | null },
+  { steps, split }: { readonly steps: readonly SearchStep[]; readonly split: CpuSplit | null },
   load: number,
   mix: readonly string[],
 ): Promise<GeneratorSize | null> {
   const cores = generatorCores(steps, load);
   if (cores === null) return null;
-  const { scenario, plan } = stretched(run, load / rules.from);
+  const { scenario, plan } = scaledPlan(run, load / rules.from);
   const types: GeneratorSize['types'][number][] = [];
   const costFactors = new Map<string, number>();
   for (const [type, own] of Map.groupBy(plan.shards, (shard) => shard.type)) {
@@ -56,12 +56,12 @@ export async function generatorSize(
   const shards = plan.shards.map((shard) => ({ ...shard, costMillicores: shard.costMillicores * costFactors.get(shard.type)! }));
   const planned = { scenario, plan: { ...plan, shards } };
   const machines: GeneratorSize['machines'][number][] = [];
-  for (const places of mix.length > 0 ? [mix] : usualPlaces().map((place) => [place])) {
-    const place = places.join(', ');
-    const found = await machinesAt(planned, places);
+  for (const regions of mix.length > 0 ? [mix] : defaultRegions().map((place) => [place])) {
+    const place = regions.join(', ');
+    const found = await instancesInRegions(planned, regions);
     machines.push(
       found.ok
-        ? { place, on: wordsOf(found.value) }
+        ? { place, on: formatOnFlags(found.value) }
         : { place, on: null, problem: found.problems.map(({ message }) => message).join('; ') },
     );
   }

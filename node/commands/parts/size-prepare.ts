@@ -1,20 +1,20 @@
 // Validates a capacity search before anything starts, and prepares its constant-load scenario, thresholds and rules.
 
 import { dirname } from 'node:path';
-import { writeLevel } from '../../../scenarios/level.ts';
+import { writeConstantLoadScenario } from '../../../scenarios/level.ts';
 import { isAddress } from '../../../scenarios/quick.ts';
 import { formatDuration } from '../../base/duration.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { meanOf } from '../../plan/arrivals.ts';
+import { meanDurationOf } from '../../plan/arrivals.ts';
 import type { Plan, Shard } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
-import { peakOf } from '../../plan/shape.ts';
+import { curvePeak } from '../../plan/shape.ts';
 import { BUILTIN_METRICS } from '../../report/builtin-metrics.ts';
 import { sum } from '../../report/numbers.ts';
 import { requestRules } from '../../report/request-tally.ts';
 import { roundLoad } from '../../report/size/search.ts';
-import { type Criteria, isAboutCapacity, type Reading } from '../../report/size/seconds.ts';
-import type { SearchRules, Sizing } from '../../report/size/types.ts';
+import { type CapacityCriteria, isCapacityThreshold, type SecondAggregationConfig } from '../../report/size/seconds.ts';
+import type { SearchConfig, Sizing } from '../../report/size/types.ts';
 import type { Extras } from './extras.ts';
 import { type PreparedRun, prepareRead, type ScenarioFlags } from './prepare-run.ts';
 import { readScenario, readScenarioFile } from './read-scenario.ts';
@@ -33,9 +33,9 @@ export interface PreparedSearch {
   /** The scenario at the upper limit. */
   readonly highest: ValidScenario;
   readonly unit: Sizing['unit'];
-  readonly rules: SearchRules;
-  readonly criteria: Criteria;
-  readonly reading: Reading;
+  readonly rules: SearchConfig;
+  readonly criteria: CapacityCriteria;
+  readonly reading: SecondAggregationConfig;
   readonly lengthMs: number;
   readonly notes: readonly string[];
 }
@@ -43,7 +43,7 @@ export interface PreparedSearch {
 /** Ramp time for adding endpoints. */
 export const RAMP_MS = 3000;
 /** Four doublings give the five points that a fit needs. */
-const FROM_SHARE = 1 / 16;
+const FROM_FRACTION = 1 / 16;
 /** Maximum factor of a scale command. */
 const FACTOR_MAX = 100;
 /** A shorter hold cannot show drift. The maximum exists because a step's windows are kept in memory. */
@@ -53,29 +53,32 @@ const PATIENCE_HOLDS = 6;
 /** Shards are sized at the starting load and only grow. With fewer, nodes and workers would be loaded unevenly. */
 const SHARDS_PER_NODE = 16;
 
-const carrying = ({ shards }: Plan): Shard[] => shards.filter(({ kind }) => kind === 'endpoints');
+const endpointShards = ({ shards }: Plan): Shard[] => shards.filter(({ kind }) => kind === 'endpoints');
 
 /** Returns a smaller shard size if the plan has too few shards for `nodes` nodes. */
 function finerShards({ scenario, plan }: PreparedRun, nodes: number): number | undefined {
-  const sizes = carrying(plan).map(({ activeMax }) => activeMax);
+  const sizes = endpointShards(plan).map(({ activeMax }) => activeMax);
   if (scenario.shardEndpoints !== null || sizes.length >= nodes * SHARDS_PER_NODE) return undefined;
   return Math.max(1, Math.min(...sizes, Math.floor(plan.activeMax / (nodes * SHARDS_PER_NODE))));
 }
 
-function problemsOf({ from, upTo, holdS, isWhole }: SearchRules, { thresholds }: Criteria, lengthMs: number): Problem[] {
+function problemsOf({ from, upTo, holdS, isWhole }: SearchConfig, { thresholds }: CapacityCriteria, lengthMs: number): Problem[] {
   const problems: Problem[] = [];
-  const complain = (message: string, hint: string): number => problems.push({ code: 'QUILT_SIZE', message, hint });
+  const addProblem = (message: string, hint: string): number => problems.push({ code: 'QUILT_SIZE', message, hint });
   if (thresholds.length === 0)
-    complain('the scenario has no threshold that defines overload', 'add one under thresholds:, for example http_req_duration: p(95)<500');
+    addProblem(
+      'the scenario has no threshold that defines overload',
+      'add one under thresholds:, for example http_req_duration: p(95)<500',
+    );
   if (from > upTo || from * FACTOR_MAX < upTo)
-    complain(`--from ${from} is out of range for --up-to ${upTo}`, `use ${upTo / FACTOR_MAX} to ${upTo}`);
-  if (isWhole && !(Number.isInteger(from) && Number.isInteger(upTo))) complain('this load is counted in users', 'use whole numbers');
-  if (holdS < HOLD_S_MIN || holdS > HOLD_S_MAX) complain(`--hold ${holdS}s is out of range`, `use ${HOLD_S_MIN}s to ${HOLD_S_MAX}s`);
-  if (lengthMs < 2000 * holdS) complain('--for leaves no time for a step', 'a search takes about forty times --hold');
+    addProblem(`--from ${from} is out of range for --up-to ${upTo}`, `use ${upTo / FACTOR_MAX} to ${upTo}`);
+  if (isWhole && !(Number.isInteger(from) && Number.isInteger(upTo))) addProblem('this load is counted in users', 'use whole numbers');
+  if (holdS < HOLD_S_MIN || holdS > HOLD_S_MAX) addProblem(`--hold ${holdS}s is out of range`, `use ${HOLD_S_MIN}s to ${HOLD_S_MAX}s`);
+  if (lengthMs < 2000 * holdS) addProblem('--for leaves no time for a step', 'a search takes about forty times --hold');
   return problems;
 }
 
-function notesOf({ thresholds, timetable, meetings, groups }: ValidScenario, criteria: Criteria): string[] {
+function notesOf({ thresholds, timetable, meetings, groups }: ValidScenario, criteria: CapacityCriteria): string[] {
   const notes = thresholds
     .filter((each) => !criteria.thresholds.includes(each))
     .map(({ selectorText, expressionText, nodeLabels }) => {
@@ -104,19 +107,24 @@ export async function prepareSearch(file: string, flags: SearchFlags, extras: Ex
   const metrics = [...types.flatMap((type) => type.metrics), ...BUILTIN_METRICS];
   const criteria = {
     metrics,
-    thresholds: scenario.thresholds.filter((each) => each.nodeLabels === undefined && isAboutCapacity(each, metrics)),
+    thresholds: scenario.thresholds.filter((each) => each.nodeLabels === undefined && isCapacityThreshold(each, metrics)),
   };
-  const { upTo, from = isWhole ? Math.ceil(upTo * FROM_SHARE) : roundLoad(upTo * FROM_SHARE, false), for: lengthMs } = flags;
+  const { upTo, from = isWhole ? Math.ceil(upTo * FROM_FRACTION) : roundLoad(upTo * FROM_FRACTION, false), for: lengthMs } = flags;
   const holdS = Math.round(flags.hold / 1000);
   // Arrivals accumulate for as long as they stay.
-  const stayS = Math.max(...groups.map(({ load, stay }) => (load.unit === 'rate' && stay !== null ? meanOf(stay) / 1000 : 0)));
+  const stayS = Math.max(...groups.map(({ load, stay }) => (load.unit === 'rate' && stay !== null ? meanDurationOf(stay) / 1000 : 0)));
   const rules = { from, upTo, isWhole, precision: flags.precision / 100, holdS, patienceS: PATIENCE_HOLDS * holdS + 2 * stayS };
   const problems = problemsOf(rules, criteria, lengthMs);
   if (problems.length > 0) return fail(...problems);
 
-  const peak = sum(groups.map(({ load }) => (load.unit === unit ? peakOf(load.segments) : 0)));
+  const peak = sum(groups.map(({ load }) => (load.unit === unit ? curvePeak(load.segments) : 0)));
   const readAt = async (load: number, shardEndpoints?: number) => {
-    const text = writeLevel(read.value.text, scenario, { factor: load / peak, rampMs: RAMP_MS, holdMs: lengthMs, shardEndpoints });
+    const text = writeConstantLoadScenario(read.value.text, scenario, {
+      factor: load / peak,
+      rampMs: RAMP_MS,
+      holdMs: lengthMs,
+      shardEndpoints,
+    });
     const level = await readScenario({ text, file, folder: isAddress(file) ? '.' : dirname(file), variables, extrasFolder: extras.folder });
     if (level.ok) return ok({ ...read.value, ...level.value, text });
     // Omit source positions, because they refer to generated text.
@@ -133,7 +141,7 @@ export async function prepareSearch(file: string, flags: SearchFlags, extras: Ex
   const finer = usual.ok ? finerShards(usual.value, nodes) : undefined;
   const run = finer === undefined ? usual : await prepareFirst(finer);
   if (!run.ok) return run;
-  if (carrying(run.value.plan).length < nodes) {
+  if (endpointShards(run.value.plan).length < nodes) {
     const message = `the starting load of ${from} has too few shards for ${nodes} nodes: some would stay idle at any load`;
     return fail({ code: 'QUILT_SIZE', message, hint: 'use a higher --from, or fewer nodes' });
   }

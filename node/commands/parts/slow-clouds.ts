@@ -5,29 +5,29 @@
 import type { Cloud } from '../../../bootstrap/cloud.ts';
 import type { RuntimeClock } from '../../runtime/components.ts';
 
-export interface SlowCloudsInit {
+export interface CloudWaitMessagesInit {
   readonly clock: Pick<RuntimeClock, 'after' | 'nowMs'>;
-  readonly say: (text: string) => void;
+  readonly print: (text: string) => void;
 }
 
 /** Most responses arrive within this time. */
 const FIRST_MS = 5_000;
-const AGAIN_MS = 60_000;
+const REPEAT_MS = 60_000;
 
 /** Create one per command, so that concurrent calls with the same description share a line. */
-export function createSlowClouds({ clock, say }: SlowCloudsInit): (name: string, cloud: Cloud) => Cloud {
-  const saidMs = new Map<string, number>();
+export function createCloudWaitMessages({ clock, print }: CloudWaitMessagesInit): (name: string, cloud: Cloud) => Cloud {
+  const printedMs = new Map<string, number>();
   const during = async <T>(what: string, work: () => Promise<T>): Promise<T> => {
     const sinceMs = clock.nowMs();
-    const tell = (): void => {
+    const report = (): void => {
       const nowMs = clock.nowMs();
-      if (nowMs - (saidMs.get(what) ?? Number.NEGATIVE_INFINITY) >= AGAIN_MS) {
-        saidMs.set(what, nowMs);
-        say(`waiting for ${what}: ${Math.round((nowMs - sinceMs) / 1000)} s so far`);
+      if (nowMs - (printedMs.get(what) ?? Number.NEGATIVE_INFINITY) >= REPEAT_MS) {
+        printedMs.set(what, nowMs);
+        print(`waiting for ${what}: ${Math.round((nowMs - sinceMs) / 1000)} s so far`);
       }
-      cancel = clock.after(AGAIN_MS, tell);
+      cancel = clock.after(REPEAT_MS, report);
     };
-    let cancel = clock.after(FIRST_MS, tell);
+    let cancel = clock.after(FIRST_MS, report);
     try {
       return await work();
     } finally {
@@ -36,8 +36,8 @@ export function createSlowClouds({ clock, say }: SlowCloudsInit): (name: string,
   };
   return (name, cloud) => ({
     ...cloud,
-    validate: (order, earlier) => during(`${name} ${order.region} to validate the request`, () => cloud.validate(order, earlier)),
-    launch: (order, signal) => during(`${name} ${order.region} to launch instances`, () => cloud.launch(order, signal)),
+    validate: (request, earlier) => during(`${name} ${request.region} to validate the request`, () => cloud.validate(request, earlier)),
+    launch: (request, signal) => during(`${name} ${request.region} to launch instances`, () => cloud.launch(request, signal)),
     list: (filter) => during(`${name} ${filter.region} to list instances`, () => cloud.list(filter)),
     terminate: (filter, ids, untilWallMs) =>
       during(`${name} ${filter.region} to terminate instances and release their resources`, () =>

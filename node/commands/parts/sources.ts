@@ -4,28 +4,35 @@
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
-import { err, out, tell } from '../../adapters/terminal.ts';
+import { err, out, print } from '../../adapters/terminal.ts';
 import { readFileOrPipe } from '../../adapters/whole-file.ts';
-import { clean } from '../../base/clean-text.ts';
+import { sanitizeLine } from '../../base/clean-text.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { chooseSources, entriesOfFile, entryOfFlag, type SourceEntry } from '../../metrics/kit/choose.ts';
-import { type Pulled, questionOf, withKept } from '../../metrics/kit/kept.ts';
-import { type ChosenSource, checkSource, clockWords, type PullComponents, pullSource, titleOf } from '../../metrics/kit/pull.ts';
+import { mergeWithSaved, type PulledReading, settingsHashOf } from '../../metrics/kit/kept.ts';
+import {
+  type ChosenSource,
+  checkSource,
+  formatClockOffset,
+  type PullComponents,
+  pullSource,
+  sourceTitleOf,
+} from '../../metrics/kit/pull.ts';
 import { gapOf } from '../../metrics/kit/reading.ts';
-import type { SourceReading } from '../../report/analysis/types.ts';
+import type { MetricSourceData } from '../../report/analysis/types.ts';
 import type { RunSummary, Summary } from '../../report/summary-types.ts';
 import { formatClock } from '../../report/units.ts';
 import { loadMetricSources } from '../../runtime/metric-registry.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { finish, finishWithProblems } from './finish.ts';
-import { UNJUDGED } from './rebuild-report.ts';
+import { NOT_EVALUATED_MESSAGE } from './rebuild-report.ts';
 import type { SourceFlags } from './source-flags.ts';
 import { windowReadings } from './window-readings.ts';
 
 const FILE_BYTES_MAX = 2 ** 20;
 /** Maximum number of gaps printed per source. The report lists all. */
-const GAPS_TOLD_MAX = 3;
+const GAPS_PRINTED_MAX = 3;
 
 const components: PullComponents = {
   // A key that was read from a file often ends in a line feed.
@@ -45,7 +52,7 @@ export interface SourcedRun {
 
 export interface Sources {
   /** Never rejects. */
-  pull(run: SourcedRun): Promise<SourceReading[]>;
+  pull(run: SourcedRun): Promise<MetricSourceData[]>;
 }
 
 async function readEntries(path: string): Promise<Result<SourceEntry[]>> {
@@ -63,19 +70,19 @@ async function choose({ source = [], sources }: SourceFlags): Promise<Result<Cho
   return chooseSources([...listed.value, ...source.map(entryOfFlag)], known, components.variable);
 }
 
-async function pullFor({ startedWallMs, durationMs, endMessage }: RunSummary, chosen: ChosenSource): Promise<SourceReading> {
+async function pullFor({ startedWallMs, durationMs, endMessage }: RunSummary, chosen: ChosenSource): Promise<MetricSourceData> {
   if (startedWallMs === null || durationMs <= 0)
-    return { source: titleOf(chosen), series: [], markers: [], missing: [gapOf('not queried: the run has no known start')] };
+    return { source: sourceTitleOf(chosen), series: [], markers: [], missing: [gapOf('not queried: the run has no known start')] };
   const reading = await pullSource(chosen, { fromMs: startedWallMs, toMs: startedWallMs + durationMs }, components);
-  if (endMessage !== UNJUDGED) return reading;
-  const doubt = gapOf('its times count from when the run was submitted: add the delay until the load started to clockAhead');
-  return { ...reading, missing: [...reading.missing, doubt] };
+  if (endMessage !== NOT_EVALUATED_MESSAGE) return reading;
+  const caveat = gapOf('its times count from when the run was submitted: add the delay until the load started to clockAhead');
+  return { ...reading, missing: [...reading.missing, caveat] };
 }
 
-function tellGaps({ source, missing }: SourceReading): void {
-  for (const { text, fromMs, toMs } of missing.slice(0, GAPS_TOLD_MAX)) {
+function printGaps({ source, missing }: MetricSourceData): void {
+  for (const { text, fromMs, toMs } of missing.slice(0, GAPS_PRINTED_MAX)) {
     const when = fromMs === null || toMs === null ? '' : ` from ${formatClock(fromMs)} to ${formatClock(toMs)}`;
-    err(clean(`${source}: ${text}${when}`));
+    err(sanitizeLine(`${source}: ${text}${when}`));
   }
 }
 
@@ -84,21 +91,21 @@ export async function openSources(flags: SourceFlags): Promise<Result<Sources>> 
   if (!chosen.ok) return chosen;
   return ok({
     async pull({ folder, summary, t0SwarmMs, watched }) {
-      const fresh: Pulled[] = await Promise.all(
-        chosen.value.map(async (each) => ({ question: questionOf(each), reading: await pullFor(summary.run, each) })),
+      const fresh: PulledReading[] = await Promise.all(
+        chosen.value.map(async (each) => ({ question: settingsHashOf(each), reading: await pullFor(summary.run, each) })),
       );
-      const pulled = folder === null ? fresh.map(({ reading }) => reading) : withKept(folder, summary.run.runId, fresh);
-      if (fresh.length > 0) for (const reading of pulled) tellGaps(reading);
+      const pulled = folder === null ? fresh.map(({ reading }) => reading) : mergeWithSaved(folder, summary.run.runId, fresh);
+      if (fresh.length > 0) for (const reading of pulled) printGaps(reading);
       return [...pulled, ...(await windowReadings(summary, t0SwarmMs, watched))];
     },
   });
 }
 
 async function examine(chosen: ChosenSource): Promise<{ source: string; isOk: boolean; detail: string }> {
-  const source = titleOf(chosen);
+  const source = sourceTitleOf(chosen);
   const checked = await checkSource(chosen, components);
   if (!checked.ok) return { source, isOk: false, detail: checked.problems.map(({ message }) => message).join('; ') };
-  return { source, isOk: true, detail: checked.value === 0 ? 'can be read' : `can be read; ${clockWords(checked.value)}` };
+  return { source, isOk: true, detail: checked.value === 0 ? 'can be read' : `can be read; ${formatClockOffset(checked.value)}` };
 }
 
 export async function doctorSources(flags: SourceFlags, asJson: boolean): Promise<void> {
@@ -106,6 +113,6 @@ export async function doctorSources(flags: SourceFlags, asJson: boolean): Promis
   if (!chosen.ok) return finishWithProblems(chosen.problems);
   const findings = await Promise.all(chosen.value.map(examine));
   if (asJson) out(JSON.stringify(findings, null, 2));
-  else for (const { source, isOk, detail } of findings) tell(`${(isOk ? 'ok' : 'BROKEN').padEnd(8)}${source}: ${detail}`);
+  else for (const { source, isOk, detail } of findings) print(`${(isOk ? 'ok' : 'BROKEN').padEnd(8)}${source}: ${detail}`);
   finish(findings.every(({ isOk }) => isOk) ? 'pass' : 'internalFault');
 }

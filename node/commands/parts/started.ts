@@ -10,7 +10,7 @@ import { fail, ok, type Result } from '../../base/errors.ts';
 import { createRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
 
 const text = z.string().max(4096);
-const startedShape = z.strictObject({
+const startedSchema = z.strictObject({
   startedVersion: z.literal(1),
   verb: z.enum(['run', 'launch']),
   /** The path as given, relative to the command's working folder. */
@@ -34,10 +34,10 @@ const startedShape = z.strictObject({
   /** All arguments after the command name, as given. */
   words: z.array(text).max(1000),
 });
-export type StartedRecord = z.infer<typeof startedShape>;
+export type StartRecord = z.infer<typeof startedSchema>;
 
-type Parts = Partial<Omit<StartedRecord, 'startedVersion' | 'verb' | 'scenario' | 'words'>>;
-const nothing = {
+type Parts = Partial<Omit<StartRecord, 'startedVersion' | 'verb' | 'scenario' | 'words'>>;
+const DEFAULTS = {
   variables: {},
   nodes: 0,
   with: [],
@@ -51,42 +51,48 @@ const nothing = {
   maxCostUsd: null,
 };
 
-export function keepStarted(folder: string, verb: StartedRecord['verb'], scenario: string, words: readonly string[], parts: Parts): void {
-  const record: StartedRecord = { startedVersion: 1, verb, scenario, ...nothing, ...parts, words: [...words] };
+export function writeStartRecord(
+  folder: string,
+  verb: StartRecord['verb'],
+  scenario: string,
+  words: readonly string[],
+  parts: Parts,
+): void {
+  const record: StartRecord = { startedVersion: 1, verb, scenario, ...DEFAULTS, ...parts, words: [...words] };
   writeFileSync(join(folder, RUN_FILES.started), `${JSON.stringify(record, null, 2)}\n`, { mode: 0o600 });
 }
 
-export interface StartInit extends Parts, Pick<StartedRecord, 'verb' | 'scenario'> {
+export interface StartInit extends Parts, Pick<StartRecord, 'verb' | 'scenario'> {
   readonly words: readonly string[];
 }
 
 /** Creates a run folder below `parent` for the scenario `name`, and writes the start record. Fails with QUILT_RUN_FOLDER. */
-export function startRunFolder(place: string, name: string, { verb, scenario, words, ...parts }: StartInit): Result<string> {
+export function startRunFolder(parent: string, name: string, { verb, scenario, words, ...parts }: StartInit): Result<string> {
   try {
-    const folder = createRunFolder(place, name, wallNowMs());
-    keepStarted(folder, verb, scenario, words, parts);
+    const folder = createRunFolder(parent, name, wallNowMs());
+    writeStartRecord(folder, verb, scenario, words, parts);
     return ok(folder);
   } catch (error) {
-    const message = `cannot create a run folder in ${place}: ${(error as Error).message}`;
+    const message = `cannot create a run folder in ${parent}: ${(error as Error).message}`;
     return fail({ code: 'QUILT_RUN_FOLDER', message, hint: 'choose another location with --run-folder' });
   }
 }
 
 /** Returns null for an older run or an invalid file. */
-export function readStarted(folder: string): StartedRecord | null {
+export function readStartRecord(folder: string): StartRecord | null {
   try {
-    return startedShape.parse(JSON.parse(readFileSync(join(folder, RUN_FILES.started), 'utf8')));
+    return startedSchema.parse(JSON.parse(readFileSync(join(folder, RUN_FILES.started), 'utf8')));
   } catch {
     return null;
   }
 }
 
 /** Flags that affect only presentation or prompts. */
-const TOLD = new Set(['--quiet', '--json', '--no-color', '--console', '--yes']);
+const PRESENTATION_FLAGS = new Set(['--quiet', '--json', '--no-color', '--console', '--yes']);
 
 /** Returns the arguments that repeat the run, starting with the command. The cost must be confirmed again. */
-export function wordsAgain({ verb, nodes, words }: StartedRecord): readonly string[] {
-  const kept = words.filter((word) => !TOLD.has(word));
+export function rerunArgs({ verb, nodes, words }: StartRecord): readonly string[] {
+  const kept = words.filter((word) => !PRESENTATION_FLAGS.has(word));
   const hasNodes = kept.some((word) => /^(-n\d*|--nodes(=.*)?)$/.test(word));
   return [verb, ...kept, ...(verb === 'run' && !hasNodes ? ['-n', String(nodes)] : [])];
 }
@@ -96,10 +102,10 @@ const FORM_FLAGS =
 const FORM_FLAGS_JOINED = /^-[en]./;
 
 /** Returns the arguments for which Catapult's form has no field. */
-export function wordsBeyondForm(record: StartedRecord): readonly string[] {
+export function argsBeyondForm(record: StartRecord): readonly string[] {
   const beyond: string[] = [];
   let isValue = false;
-  for (const word of wordsAgain(record).slice(1)) {
+  for (const word of rerunArgs(record).slice(1)) {
     const isForm: boolean = !isValue && (FORM_FLAGS.test(word) || FORM_FLAGS_JOINED.test(word));
     if (!isForm && !isValue && word !== record.scenario) beyond.push(word);
     isValue = isForm && FORM_FLAGS.test(word) && !word.includes('=');

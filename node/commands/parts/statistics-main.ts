@@ -19,7 +19,7 @@ const host = new StatisticsHost({
   runFolder: openRunFolder(setup.runFolder),
   clock: createRuntimeClock(monotonicNowMs, wallNowMs),
   renderSummary: summaryText,
-  analyze: async (run) => (await import('./coordinator-analysis.ts')).analyzeFold(run),
+  analyze: async (run) => (await import('./coordinator-analysis.ts')).analyzeAggregatedRun(run),
   outputTypes: RUN_OUTPUTS,
   post: createPoster(port, queueMicrotask),
 });

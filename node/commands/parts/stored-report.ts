@@ -7,9 +7,9 @@
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type FetchedFile, type FetchOrder, fetchRun, storedRuns } from '../../artifacts/fetch-run.ts';
+import { type FetchedFile, type FetchRunRequest, fetchRun, listStoredRuns } from '../../artifacts/fetch-run.ts';
 import { artifactsSummary } from '../../artifacts/manifest.ts';
-import { surveyRun } from '../../artifacts/manifest-writer.ts';
+import { auditRunArtifacts } from '../../artifacts/manifest-writer.ts';
 import type { ArtifactStore } from '../../artifacts/store.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { addNumber, createNumberSet, hasNumber, holesUpTo, type NumberSet } from '../../base/number-set.ts';
@@ -22,7 +22,7 @@ import { OWN_WINDOWS } from '../../runtime/node-artifacts.ts';
 import { openRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
 import { readWindowFile } from '../../runtime/window-file.ts';
 import { type ArtifactFlags, openChosenStore } from './artifact-store.ts';
-import { type FoldOptions, resumeFetched } from './fold-run.ts';
+import { type AggregateRunOptions, resumeFetched } from './fold-run.ts';
 import { type RebuiltReport, readFacts, rebuildReport } from './rebuild-report.ts';
 
 export const isStoreAddress = (text: string): boolean => /^(dir|s3):/.test(text);
@@ -40,13 +40,13 @@ const isFacts = isSource(RUN_FILES.facts);
 const COMMON = [RUN_FILES.manifest, RUN_FILES.plan, RUN_FILES.scenario];
 const isCommon = isSource(...COMMON);
 const isSummary = isSource(RUN_FILES.summary);
-const isPlays = isSource(RUN_FILES.plays);
+const isInjections = isSource(RUN_FILES.plays);
 
 /** An undefined `runId` selects the only run in the store. */
 export async function reportFromStore(
   flags: ArtifactFlags,
   runId: string | undefined,
-  options: FoldOptions = {},
+  options: AggregateRunOptions = {},
 ): Promise<Result<RebuiltReport>> {
   const { artifacts: address = '' } = flags;
   if (address.startsWith('dir:') && !existsSync(address.slice('dir:'.length)))
@@ -71,18 +71,18 @@ async function rebuild(
   store: ArtifactStore,
   wanted: string | undefined,
   scratch: string,
-  options: FoldOptions,
+  options: AggregateRunOptions,
 ): Promise<Result<RebuiltReport>> {
   const { signal } = new AbortController();
-  const runs = await storedRuns(store, signal);
+  const runs = await listStoredRuns(store, signal);
   if (!runs.ok) return runs;
   const chosen = chooseRun(store.address, runs.value, wanted);
   if (!chosen.ok) return chosen;
   const runId = chosen.value;
-  const fetchAll = (isWanted: FetchOrder['isWanted']) =>
+  const fetchAll = (isWanted: FetchRunRequest['isWanted']) =>
     fetchRun({ store, runId, isWanted, folder: mkdtempSync(join(scratch, 'parts-')), signal });
   const fetched = await fetchAll(
-    (source) => isFacts(source) || isSummary(source) || isCommon(source) || isPlays(source) || (!options.raw && isCheckpoint(source)),
+    (source) => isFacts(source) || isSummary(source) || isCommon(source) || isInjections(source) || (!options.raw && isCheckpoint(source)),
   );
   if (!fetched.ok) return fetched;
   const { nodes, files } = fetched.value;
@@ -90,7 +90,7 @@ async function rebuild(
   mkdirSync(folder);
   assembleFacts(folder, files);
   const { known, terms } = readFacts(folder);
-  const checkpoints = files.filter(({ source, isWhole }) => isCheckpoint(source) && isWhole);
+  const checkpoints = files.filter(({ source, isComplete }) => isCheckpoint(source) && isComplete);
   const [kept] = checkpoints.sort((left, right) => largestFirst(left.path, right.path));
   const before = kept && (await resumeFetched(kept.path, terms, options));
   const windows = await fetchAll(kept && before && known ? windowsBeyond(before.aggregate, kept.node, known.facts.nodes) : isWindows);
@@ -100,7 +100,7 @@ async function rebuild(
   if (!rebuilt.ok) return rebuilt;
   const { summary } = rebuilt.value;
   const names = new Map(summary.nodes.map(({ node, name }) => [node, name]));
-  const surveyed = await surveyRun({ store, runId, roster: [...new Set([...names.keys(), ...nodes])], signal });
+  const surveyed = await auditRunArtifacts({ store, runId, roster: [...new Set([...names.keys(), ...nodes])], signal });
   if (!surveyed.ok) return surveyed;
   const place = [{ what: 'artifact store', path: `${store.address}/${runId}` }];
   return ok({
@@ -123,9 +123,9 @@ function chooseRun(address: string, runs: readonly string[], wanted: string | un
 const largestFirst = (left: string, right: string): number => statSync(right).size - statSync(left).size;
 
 /** Selects the files with windows that the checkpoint of `author` may lack: the nodes' own, and those of other coordinators. */
-function windowsBeyond(folded: Aggregate, author: string, nodes: readonly NodeFacts[]): FetchOrder['isWanted'] {
+function windowsBeyond(aggregated: Aggregate, author: string, nodes: readonly NodeFacts[]): FetchRunRequest['isWanted'] {
   const hasAll = ({ node, windowLast }: NodeFacts): boolean =>
-    windowLast > 0 && holesUpTo(folded.nodes.get(node)?.numbers ?? createNumberSet(), windowLast).length === 0;
+    windowLast > 0 && holesUpTo(aggregated.nodes.get(node)?.numbers ?? createNumberSet(), windowLast).length === 0;
   const complete = new Set(nodes.filter(hasAll).map(({ node }) => node));
   const lacksSome = nodes.some(({ node, role, isScout }) => (role === 'load' || isScout) && !complete.has(node));
   return (source, node) => (isOwnWindows(source) ? !complete.has(node) : isWindows(source) && lacksSome && node !== author);
@@ -135,12 +135,12 @@ function windowsBeyond(folded: Aggregate, author: string, nodes: readonly NodeFa
  * Writes each window once, except those already aggregated. The voters' files come first: a group of merged windows
  * counts only as a whole, so raw windows can fill the gaps between groups, but not the reverse.
  */
-function assembleWindows(folder: string, files: readonly FetchedFile[], folded: Aggregate | undefined): void {
+function assembleWindows(folder: string, files: readonly FetchedFile[], aggregated: Aggregate | undefined): void {
   const run = openRunFolder(folder);
   const known = new Map<string, NumberSet>();
   const numbersOf = (node: string): NumberSet => known.get(node) ?? known.set(node, createNumberSet()).get(node)!;
   const isWanted = (node: string, number: number): boolean =>
-    !hasNumber(numbersOf(node), number) && (folded === undefined || !hasWindow(folded, node, number));
+    !hasNumber(numbersOf(node), number) && (aggregated === undefined || !hasWindow(aggregated, node, number));
   const append = ({ node, frame }: NodeWindow): void => {
     addNumber(numbersOf(node), frame.number);
     run.appendWindows(node, [frame]);
@@ -158,19 +158,19 @@ function assembleWindows(folder: string, files: readonly FetchedFile[], folded: 
 
 /** Copies the metadata, summary and manifest of the node that evaluated the run. */
 function assembleFacts(folder: string, files: readonly FetchedFile[]): void {
-  const facts = files.filter(({ source, isWhole }) => isFacts(source) && isWhole);
+  const facts = files.filter(({ source, isComplete }) => isFacts(source) && isComplete);
   // There are several if a coordinator was lost. The node that sealed the run names itself as coordinator, and wrote last.
-  const judged = facts.findLast(({ node, path }) => coordinatorIn(path) === node) ?? facts.at(-1);
-  if (judged !== undefined) copyFileSync(judged.path, join(folder, RUN_FILES.facts));
-  const summary = files.findLast(({ source, node, isWhole }) => isSummary(source) && isWhole && node === judged?.node);
+  const authoritative = facts.findLast(({ node, path }) => coordinatorIn(path) === node) ?? facts.at(-1);
+  if (authoritative !== undefined) copyFileSync(authoritative.path, join(folder, RUN_FILES.facts));
+  const summary = files.findLast(({ source, node, isComplete }) => isSummary(source) && isComplete && node === authoritative?.node);
   if (summary !== undefined) copyFileSync(summary.path, join(folder, RUN_FILES.summary));
   for (const name of COMMON) {
-    const copy = files.findLast(({ source, isWhole }) => isSource(name)(source) && isWhole);
+    const copy = files.findLast(({ source, isComplete }) => isSource(name)(source) && isComplete);
     if (copy !== undefined) copyFileSync(copy.path, join(folder, name));
   }
   // Every node records the fault injections that it learns of, so the largest file is the most complete.
-  const plays = files.filter(({ source, isWhole }) => isPlays(source) && isWhole).map(({ path }) => path);
-  const [fullest] = plays.sort(largestFirst);
+  const injections = files.filter(({ source, isComplete }) => isInjections(source) && isComplete).map(({ path }) => path);
+  const [fullest] = injections.sort(largestFirst);
   if (fullest !== undefined) copyFileSync(fullest, join(folder, RUN_FILES.plays));
 }
 

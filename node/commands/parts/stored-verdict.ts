@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { SUMMARY_VERSION, type Summary } from '../../report/summary-types.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { readJson } from './run-account.ts';
-import { damageOf } from './summary-shape.ts';
+import { findInvalidSummaryField } from './summary-shape.ts';
 
 /** Equal for two summaries of the same measurements. A verdict does not carry over to more or fewer windows. */
 const measurementsOf = ({ run, integrity }: Summary): string => `${run.runId} ${run.durationMs} ${integrity?.windows}`;
@@ -18,7 +18,7 @@ const outcomeOf = ({ verdict, thresholds }: Summary): string =>
 /** Returns `recomputed` with the outcome of the folder's summary.json, if that covers the same windows and differs. */
 export function withStoredVerdict(recomputed: Summary, folder: string): Summary {
   const stored = readJson<Summary>(join(folder, RUN_FILES.summary));
-  if (stored?.summaryVersion !== SUMMARY_VERSION || damageOf(stored) !== null) return recomputed;
+  if (stored?.summaryVersion !== SUMMARY_VERSION || findInvalidSummaryField(stored) !== null) return recomputed;
   if (!hasSameMeasurements(stored, recomputed) || outcomeOf(stored) === outcomeOf(recomputed)) return recomputed;
   return { ...recomputed, verdict: stored.verdict, thresholds: stored.thresholds, events: stored.events };
 }

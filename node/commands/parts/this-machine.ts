@@ -4,7 +4,7 @@
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { childEnvironment, systemPath } from '../../adapters/environment.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
-import type { HostClock, Machine } from '../../scout/machine.ts';
+import type { HostClock, HostRuntime } from '../../scout/machine.ts';
 import { entryPaths } from './entries.ts';
 
 /** nft and tc are in folders that cron and some logins omit from PATH. */
@@ -27,7 +27,7 @@ const clock: HostClock = {
     }),
 };
 
-export function thisMachine(): Machine {
+export function thisMachine(): HostRuntime {
   const environment = Object.fromEntries(Object.entries(childEnvironment()).filter(([name]) => !name.startsWith('QUILT_')));
   environment.PATH = [environment.PATH, systemPath(SYSTEM_PATH)].filter(Boolean).join(':');
   return { clock, environment, watchdogPath: entryPaths().watchdog };

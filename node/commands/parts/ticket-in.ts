@@ -8,7 +8,7 @@ import type { Result } from '../../base/errors.ts';
 
 const FILE_BYTES_MAX = 1024 * 1024;
 
-export function ticketIn(given: string): Result<Ticket> {
+export function readTicketArgument(given: string): Result<Ticket> {
   if (!given.startsWith('@')) return decodeTicket(given, wallNowMs());
   const path = given.slice(1);
   const bytes = readWholeFile(path, path, FILE_BYTES_MAX);

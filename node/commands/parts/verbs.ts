@@ -3,19 +3,19 @@
 
 import type { Command } from 'commander';
 
-export interface Verb {
+export interface CommandEntry {
   readonly about: string;
-  readonly load: () => Promise<VerbModule>;
+  readonly load: () => Promise<CommandModule>;
 }
 
-export interface VerbModule {
+export interface CommandModule {
   /** Resolves to the exit code. */
   readonly run: (argv: readonly string[]) => Promise<number>;
   /** Returns the command's definition without running it. */
   readonly command: () => Command;
 }
 
-export const verbs: Readonly<Record<string, Verb>> = {
+export const commandTable: Readonly<Record<string, CommandEntry>> = {
   run: { about: 'run a load test on this machine', load: () => import('../run.ts') },
   join: { about: 'add this machine to a swarm, before or during a run', load: () => import('../join.ts') },
   scout: { about: 'monitor a host under test and inject faults on it', load: () => import('../scout.ts') },

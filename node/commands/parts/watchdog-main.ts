@@ -3,32 +3,32 @@
 // start within two seconds on a host under load.
 
 import { createInterface } from 'node:readline';
-import { beHog } from '../../scout/hog.ts';
-import { Journal } from '../../scout/journal.ts';
+import { runHog } from '../../scout/hog.ts';
+import { FaultJournal } from '../../scout/journal.ts';
 import { messageOf } from '../../scout/machine.ts';
-import { Watchdog, type Word } from '../../scout/watchdog.ts';
+import { Watchdog, type WatchdogMessage } from '../../scout/watchdog.ts';
 import { thisMachine } from './this-machine.ts';
 
 const machine = thisMachine();
 
-async function beWatchdog([tag = '', folder = '', liveUntilMs]: readonly string[]): Promise<void> {
-  const say = (word: Word): void => void process.stdout.write(`${JSON.stringify(word)}\n`);
-  const watchdog = new Watchdog({ tag, liveUntilMs: Number(liveUntilMs), journal: new Journal(folder), machine, say });
+async function runWatchdog([tag = '', folder = '', liveUntilMs]: readonly string[]): Promise<void> {
+  const send = (message: WatchdogMessage): void => void process.stdout.write(`${JSON.stringify(message)}\n`);
+  const watchdog = new Watchdog({ tag, liveUntilMs: Number(liveUntilMs), journal: new FaultJournal(folder), machine, send });
   const orphan = (): void => watchdog.end('the scout is gone');
   for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT'])
     process.on(signal, () => watchdog.end(`its watchdog received ${signal}`));
   process.on('uncaughtException', (error) => watchdog.end(`its watchdog failed: ${messageOf(error)}`));
   process.stdout.on('error', orphan);
   createInterface({ input: process.stdin })
-    .on('line', (line) => watchdog.hear(JSON.parse(line)))
+    .on('line', (line) => watchdog.handleCommand(JSON.parse(line)))
     .on('error', orphan)
     .on('close', orphan);
-  await watchdog.keep().finally(() => watchdog.end(null));
+  await watchdog.run().finally(() => watchdog.end(null));
 }
 
 try {
   const args = process.argv.slice(2);
-  await (args[0] === 'hog' ? beHog(JSON.parse(args[1] ?? ''), machine.clock) : beWatchdog(args));
+  await (args[0] === 'hog' ? runHog(JSON.parse(args[1] ?? ''), machine.clock) : runWatchdog(args));
 } finally {
   process.stdin.destroy();
 }

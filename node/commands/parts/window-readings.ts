@@ -2,7 +2,7 @@
 // was aggregated.
 
 import { beginReading } from '../../metrics/kit/reading.ts';
-import type { SourceReading } from '../../report/analysis/types.ts';
+import type { MetricSourceData } from '../../report/analysis/types.ts';
 import type { Summary } from '../../report/summary-types.ts';
 import { loadWindowSources } from '../../runtime/metric-registry.ts';
 
@@ -11,10 +11,10 @@ export async function windowReadings(
   summary: Pick<Summary, 'run' | 'nodes'>,
   t0SwarmMs: number,
   watched?: ReadonlyMap<string, unknown>,
-): Promise<SourceReading[]> {
+): Promise<MetricSourceData[]> {
   const readings = (await loadWindowSources()).map((watcher) => {
     const findings = beginReading(watcher.name, { fromMs: t0SwarmMs, toMs: t0SwarmMs + summary.run.durationMs });
-    watcher.watch(watched?.get(watcher.name)).tell(findings, summary);
+    watcher.watch(watched?.get(watcher.name)).emit(findings, summary);
     const reading = findings.end();
     // A node without load has no data here, which is not a gap. The report lists lost windows separately.
     return { ...reading, missing: reading.missing.filter(({ fromMs }) => fromMs === null) };

@@ -9,14 +9,14 @@ import { join, resolve } from 'node:path';
 import type { Browser, BrowserType, ConnectOverCDPTransport } from 'playwright-core';
 import { type Program, startProgram } from '../../programs/program.ts';
 import type { GroupContext } from '../endpoint.ts';
-import { openGate } from './gate.ts';
+import { startAllowlistProxy } from './gate.ts';
 import type { BrowserOptions } from './options.ts';
 
 /** The headless shell comes first because it uses half as much CPU. */
 const PROGRAMS = ['chromium-headless-shell', 'chrome-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
 export const INSTALL_HINT = 'apt-get install chromium-headless-shell, or set the executable with `chromium`';
 
-export const programsOf = ({ chromium }: BrowserOptions): readonly string[] => (chromium === undefined ? PROGRAMS : [chromium]);
+export const chromiumCandidates = ({ chromium }: BrowserOptions): readonly string[] => (chromium === undefined ? PROGRAMS : [chromium]);
 
 const NOT_FOUND = 127;
 /** Runs the first installed program listed in $0 (one per line), with the pipes on the file descriptors that Chromium expects. */
@@ -74,11 +74,11 @@ function transportOf(program: Program): ConnectOverCDPTransport {
       program.kill();
     }
   };
-  let begun = '';
+  let partial = '';
   program.stdout.setEncoding('utf8').on('data', (chunk: string) => {
     const texts = chunk.split('\0');
-    texts[0] = begun + texts[0];
-    begun = texts.pop() ?? '';
+    texts[0] = partial + texts[0];
+    partial = texts.pop() ?? '';
     // Playwright expects the promises of one message to settle before the next message arrives.
     for (const text of texts) setImmediate(deliver, text);
   });
@@ -96,7 +96,7 @@ export async function prepareChromium(group: GroupContext<BrowserOptions>): Prom
   // Loaded with require so that the package stays outside the bundle, and during preparation because loading blocks the
   // worker for half a second.
   const driver: BrowserType = createRequire(import.meta.url)('playwright-core').chromium;
-  const wall = await openGate({ admits: () => false });
+  const denyAllProxy = await startAllowlistProxy({ isAllowed: () => false });
   const logPath = join(group.workFolder, `${group.group}-chromium-${process.pid}.log`);
   let running: { program: Program; browser: Promise<Browser>; gone: Promise<void> } | null = null;
 
@@ -108,15 +108,17 @@ export async function prepareChromium(group: GroupContext<BrowserOptions>): Prom
     ]);
     if (browser !== null) return browser;
     program.kill();
-    const { code, how } = await program.ended;
+    const { code, description } = await program.ended;
     throw new Error(
-      code === NOT_FOUND ? `Chromium is not installed on this node: ${INSTALL_HINT}` : `Chromium did not start (${how}): see ${logPath}`,
+      code === NOT_FOUND
+        ? `Chromium is not installed on this node: ${INSTALL_HINT}`
+        : `Chromium did not start (${description}): see ${logPath}`,
     );
   };
   const start = (): NonNullable<typeof running> => {
     const profile = mkdtempSync(resolve(group.workFolder, '.chromium-'));
-    const own = [`--user-data-dir=${profile}`, `--proxy-server=${wall.url}`, `--proxy-bypass-list=${NO_BYPASS}`];
-    const command = ['/bin/sh', '-c', LAUNCHER, programsOf(group.options).join('\n'), ...flagsOf(group), ...own];
+    const own = [`--user-data-dir=${profile}`, `--proxy-server=${denyAllProxy.url}`, `--proxy-bypass-list=${NO_BYPASS}`];
+    const command = ['/bin/sh', '-c', LAUNCHER, chromiumCandidates(group.options).join('\n'), ...flagsOf(group), ...own];
     const program = startProgram({ command, folder: group.scenarioFolder, logPath, logBytesMax: LOG_BYTES_MAX });
     const gone = program.ended.then(async () => {
       running = null;
@@ -130,7 +132,7 @@ export async function prepareChromium(group: GroupContext<BrowserOptions>): Prom
       return running.browser;
     },
     async close() {
-      wall.close();
+      denyAllProxy.close();
       running?.program.kill();
       await running?.gone;
     },

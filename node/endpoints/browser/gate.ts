@@ -6,30 +6,30 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 
-const NO_LOGIN = Buffer.of(5, 0);
+const NO_AUTHENTICATION = Buffer.of(5, 0);
 const CONNECT_BY_NAME = Buffer.of(5, 1, 0, 3);
 const CONNECTED = Buffer.of(5, 0, 0, 1, 0, 0, 0, 0, 0, 0);
 /** Above Chromium's own limits of 32 connections per proxy and 255 WebSockets. */
 const CONNECTIONS_MAX = 512;
 
-export interface GateInit {
-  readonly admits: (hostPort: string) => boolean;
+export interface AllowlistProxyInit {
+  readonly isAllowed: (hostPort: string) => boolean;
   /** Called when a connection attempt fails. The browser sees the failure but not its cause. */
   readonly onFailed?: (hostPort: string, error: Error) => void;
 }
 
-export interface Gate {
+export interface AllowlistProxy {
   readonly url: string;
   readonly close: () => void;
 }
 
-function pass(browser: Socket, request: Buffer, { admits, onFailed }: GateInit): void {
+function relay(browser: Socket, request: Buffer, { isAllowed, onFailed }: AllowlistProxyInit): void {
   const portAt = 5 + (request[4] ?? 0);
   if (request.length !== portAt + 2 || !CONNECT_BY_NAME.equals(request.subarray(0, 4))) return void browser.destroy();
   const host = request.toString('latin1', 5, portAt);
   const port = request.readUInt16BE(portAt);
   const hostPort = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
-  if (!/^[\w.:-]+$/.test(host) || !admits(hostPort)) return void browser.destroy();
+  if (!/^[\w.:-]+$/.test(host) || !isAllowed(hostPort)) return void browser.destroy();
   const target = connect({ host, port, noDelay: true });
   let isConnected = false;
   target.once('connect', () => {
@@ -44,15 +44,15 @@ function pass(browser: Socket, request: Buffer, { admits, onFailed }: GateInit):
   browser.once('close', () => target.destroy());
 }
 
-export async function openGate(init: GateInit): Promise<Gate> {
+export async function startAllowlistProxy(init: AllowlistProxyInit): Promise<AllowlistProxy> {
   const sockets = new Set<Socket>();
   const server = createServer({ noDelay: true }, (browser) => {
     sockets.add(browser);
     browser.once('close', () => sockets.delete(browser));
     browser.on('error', () => browser.destroy());
     browser.once('data', () => {
-      browser.write(NO_LOGIN);
-      browser.once('data', (request: Buffer) => pass(browser, request, init));
+      browser.write(NO_AUTHENTICATION);
+      browser.once('data', (request: Buffer) => relay(browser, request, init));
     });
   });
   server.maxConnections = CONNECTIONS_MAX;

@@ -1,9 +1,9 @@
 // The subset of the browser's window API that in-page.ts uses. The project is compiled without the DOM types, because
 // they would let any file refer to globals that Node does not have.
 
-import type { Message } from './messages.ts';
+import type { PageMessage } from './messages.ts';
 
-export interface Stats {
+export interface PageRtcStats {
   readonly type: string;
   readonly kind: 'audio' | 'video';
   readonly mid?: string;
@@ -17,9 +17,9 @@ export interface Stats {
   readonly candidateType?: string;
   readonly currentRoundTripTime?: number;
 }
-export type StatsReport = ReadonlyMap<string | undefined, Stats>;
+export type PageRtcStatsReport = ReadonlyMap<string | undefined, PageRtcStats>;
 
-export interface Configuration {
+export interface PageRtcConfiguration {
   readonly iceServers?: readonly { readonly urls: string | readonly string[] }[];
 }
 
@@ -28,20 +28,20 @@ export interface TrackEvent {
   readonly streams: readonly { readonly id: string }[];
 }
 
-export interface Connection {
+export interface PagePeerConnection {
   readonly signalingState: string;
   readonly iceConnectionState: string;
   readonly connectionState: string;
   addEventListener(name: string, listener: (event: TrackEvent) => void): void;
-  getStats(): Promise<StatsReport>;
+  getStats(): Promise<PageRtcStatsReport>;
   getTransceivers(): { readonly mid: string | null; readonly currentDirection: string | null }[];
-  setConfiguration(configuration?: Configuration): void;
+  setConfiguration(configuration?: PageRtcConfiguration): void;
   setRemoteDescription(description: { type: string; sdp?: string | undefined }, ...callbacks: unknown[]): Promise<void>;
   addIceCandidate(candidate?: { candidate?: string } | null, ...callbacks: unknown[]): Promise<void>;
   close(): void;
 }
 
-export interface Entry {
+export interface PagePerformanceEntry {
   readonly name: string;
   readonly startTime: number;
   readonly duration: number;
@@ -54,12 +54,12 @@ export interface Entry {
 export interface PageWindow {
   readonly top: unknown;
   readonly location: { readonly protocol: string };
-  readonly performance: { now(): number; readonly timeOrigin: number; getEntriesByType(type: string): Entry[] };
-  readonly PerformanceObserver: new (take: (list: { getEntries(): Entry[] }) => void) => { observe(options: object): void };
-  RTCPeerConnection: { new (configuration?: Configuration): Connection; readonly prototype: Connection };
+  readonly performance: { now(): number; readonly timeOrigin: number; getEntriesByType(type: string): PagePerformanceEntry[] };
+  readonly PerformanceObserver: new (take: (list: { getEntries(): PagePerformanceEntry[] }) => void) => { observe(options: object): void };
+  RTCPeerConnection: { new (configuration?: PageRtcConfiguration): PagePeerConnection; readonly prototype: PagePeerConnection };
   webkitRTCPeerConnection: unknown;
   /** Sends a message to the worker. */
-  quiltTell(message: { readonly what: Message['what']; readonly [field: string]: unknown }): Promise<void>;
+  quiltTell(message: { readonly what: PageMessage['what']; readonly [field: string]: unknown }): Promise<void>;
   /** Sends all data that has not been reported yet. */
   quiltFlush(): Promise<unknown>;
 }

@@ -2,39 +2,46 @@
 // so it may use only its arguments. The functions observe the page and send raw data (messages.ts); the worker computes
 // the metrics.
 
-import type { Configuration, Connection, Entry, PageWindow, Stats, StatsReport } from './in-page-types.ts';
+import type {
+  PagePeerConnection,
+  PagePerformanceEntry,
+  PageRtcConfiguration,
+  PageRtcStats,
+  PageRtcStatsReport,
+  PageWindow,
+} from './in-page-types.ts';
 
 /** Reports each Web Vital whenever it changes. */
 function watchVitals(window: PageWindow): void {
   if (window.top !== window || !window.location.protocol.startsWith('http')) return;
-  const tell = (name: string, value = 0): unknown => window.quiltTell({ what: 'vital', name, value });
-  const observe = (type: string, take: (entry: Entry) => void): void =>
+  const notify = (name: string, value = 0): unknown => window.quiltTell({ what: 'vital', name, value });
+  const observe = (type: string, take: (entry: PagePerformanceEntry) => void): void =>
     new window.PerformanceObserver((list) => list.getEntries().forEach(take)).observe({ type, buffered: true, durationThreshold: 16 });
-  tell('ttfb', window.performance.getEntriesByType('navigation')[0]?.responseStart);
-  tell('cls', 0);
-  observe('paint', ({ name, startTime }) => name === 'first-contentful-paint' && tell('fcp', startTime));
-  observe('largest-contentful-paint', ({ startTime }) => tell('lcp', startTime));
-  observe('first-input', ({ duration }) => tell('inp', duration));
-  observe('event', ({ interactionId, duration }) => interactionId > 0 && tell('inp', duration));
+  notify('ttfb', window.performance.getEntriesByType('navigation')[0]?.responseStart);
+  notify('cls', 0);
+  observe('paint', ({ name, startTime }) => name === 'first-contentful-paint' && notify('fcp', startTime));
+  observe('largest-contentful-paint', ({ startTime }) => notify('lcp', startTime));
+  observe('first-input', ({ duration }) => notify('inp', duration));
+  observe('event', ({ interactionId, duration }) => interactionId > 0 && notify('inp', duration));
   // CLS session window: shifts accumulate while they are less than one second apart, for at most five seconds.
   let burst = { fromMs: 0, lastMs: Number.NEGATIVE_INFINITY, sum: 0 };
   observe('layout-shift', ({ hadRecentInput, startTime, value }) => {
     if (hadRecentInput) return;
-    const goesOn = startTime - burst.lastMs < 1000 && startTime - burst.fromMs < 5000;
-    burst = { fromMs: goesOn ? burst.fromMs : startTime, lastMs: startTime, sum: (goesOn ? burst.sum : 0) + value };
-    tell('cls', burst.sum);
+    const isSameWindow = startTime - burst.lastMs < 1000 && startTime - burst.fromMs < 5000;
+    burst = { fromMs: isSameWindow ? burst.fromMs : startTime, lastMs: startTime, sum: (isSameWindow ? burst.sum : 0) + value };
+    notify('cls', burst.sum);
   });
 }
 
 interface Guard {
-  readonly admitted: (configuration?: Configuration) => Configuration;
+  readonly admitted: (configuration?: PageRtcConfiguration) => PageRtcConfiguration;
   /** Returns true if the connection received remote candidates and none of them was an allowed target. */
-  readonly isShutOut: (connection: Connection) => boolean;
+  readonly isShutOut: (connection: PagePeerConnection) => boolean;
 }
 
 /** Enforces the target allowlist (P7) for UDP, which bypasses the proxy. ICE servers and candidates that are not targets are removed. */
 function guardPeers(window: PageWindow, patterns: readonly RegExp[]): Guard {
-  const hasWay = new WeakMap<Connection, boolean>();
+  const hasAllowedCandidate = new WeakMap<PagePeerConnection, boolean>();
   const admits = (hostPort: string): boolean => {
     const isTarget = patterns.some((pattern) => pattern.test(hostPort.toLowerCase()));
     if (!isTarget) void window.quiltTell({ what: 'refused', hostPort });
@@ -44,10 +51,10 @@ function guardPeers(window: PageWindow, patterns: readonly RegExp[]): Guard {
     const [, secure, host, port] = /^(?:stun|turn)(s?):(.*?)(?::(\d+))?(?:\?.*)?$/i.exec(url) ?? [];
     return admits(`${host}:${port ?? (secure ? 5349 : 3478)}`);
   };
-  const admitsCandidate = (connection: Connection, line: string): boolean => {
+  const admitsCandidate = (connection: PagePeerConnection, line: string): boolean => {
     const [host = '', port] = line.trim().split(' ').slice(4);
     const isTarget = admits(host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
-    hasWay.set(connection, isTarget || hasWay.get(connection) === true);
+    hasAllowedCandidate.set(connection, isTarget || hasAllowedCandidate.get(connection) === true);
     return isTarget;
   };
   const admitted: Guard['admitted'] = (configuration) => {
@@ -67,30 +74,30 @@ function guardPeers(window: PageWindow, patterns: readonly RegExp[]): Guard {
     const line = all[0]?.candidate;
     return line && !admitsCandidate(this, line) ? Promise.resolve() : addIceCandidate.apply(this, all);
   };
-  return { admitted, isShutOut: (connection) => hasWay.get(connection) === false };
+  return { admitted, isShutOut: (connection) => hasAllowedCandidate.get(connection) === false };
 }
 
 /** Reports the duration of each join phase, starting when the page creates the connection, or the cause of its failure. */
-function watchJoin(window: PageWindow, connection: Connection, guard: Guard, timeoutMs: number): void {
+function watchJoin(window: PageWindow, connection: PagePeerConnection, guard: Guard, timeoutMs: number): void {
   const clock = window.performance;
   const madeMs = clock.now();
-  const ahead = ['signalling', 'ice', 'dtls'];
+  const pendingPhases = ['signalling', 'ice', 'dtls'];
   let lastMs = madeMs;
   let hasFailed = false;
   const reach = (phase: string): void => {
-    for (const name of ahead.splice(0, ahead.indexOf(phase) + 1)) {
+    for (const name of pendingPhases.splice(0, pendingPhases.indexOf(phase) + 1)) {
       void window.quiltTell({ what: 'phase', name, ms: clock.now() - lastMs });
       lastMs = clock.now();
       if (name === 'dtls') void window.quiltTell({ what: 'phase', name: 'join', ms: lastMs - madeMs });
       // Without candidates, Chromium waits forever.
-      if (name === 'signalling') setTimeout(() => ahead.length > 0 && fail(), timeoutMs);
+      if (name === 'signalling') setTimeout(() => pendingPhases.length > 0 && fail(), timeoutMs);
     }
   };
   const fail = (): void => {
     if (hasFailed || connection.signalingState === 'closed') return;
     hasFailed = true;
-    const noWay = guard.isShutOut(connection) ? 'target-refused' : 'ice-failed';
-    const cause = ahead.includes('ice') ? noWay : ahead.includes('dtls') ? 'dtls-failed' : 'consent-expired';
+    const iceCause = guard.isShutOut(connection) ? 'target-refused' : 'ice-failed';
+    const cause = pendingPhases.includes('ice') ? iceCause : pendingPhases.includes('dtls') ? 'dtls-failed' : 'consent-expired';
     void window.quiltTell({ what: 'failed', cause });
   };
   connection.addEventListener('signalingstatechange', () => connection.signalingState === 'stable' && reach('signalling'));
@@ -102,20 +109,20 @@ function watchJoin(window: PageWindow, connection: Connection, guard: Guard, tim
 }
 
 /** Reports the connection's statistics every five seconds, and whenever the returned function is called. */
-function watchStreams(window: PageWindow, connection: Connection, id: string): () => Promise<void> {
+function watchStreams(window: PageWindow, connection: PagePeerConnection, id: string): () => Promise<void> {
   const INTERVAL_MS = 5000;
   // There is no event for the first packet or frame, so the statistics are polled every POLL_MS for EAGER_MS after a
   // track is added.
   const EAGER_MS = 10_000;
-  const LOOK_MS = 50;
+  const POLL_MS = 50;
   const clock = window.performance;
   const tracks = new Map<string | undefined, { publisher: string | undefined; dueMs: number; hasPacket?: true; flowsSinceMs?: number }>();
-  let toldMs = 0;
+  let reportedMs = 0;
   let isBegun = false;
 
-  const pairOf = (report: StatsReport): Stats | undefined =>
+  const pairOf = (report: PageRtcStatsReport): PageRtcStats | undefined =>
     report.get([...report.values()].find((stats) => stats.selectedCandidatePairId)?.selectedCandidatePairId);
-  const noteFirsts = ({ type, kind, trackIdentifier, packetsReceived, framesDecoded }: Stats): void => {
+  const noteFirsts = ({ type, kind, trackIdentifier, packetsReceived, framesDecoded }: PageRtcStats): void => {
     const track = tracks.get(trackIdentifier);
     if (type !== 'inbound-rtp' || !packetsReceived || track === undefined || track.flowsSinceMs !== undefined) return;
     const ms = clock.now() - track.dueMs;
@@ -125,34 +132,34 @@ function watchStreams(window: PageWindow, connection: Connection, id: string): (
     if (framesDecoded || kind === 'audio' || (track.hasPacket && ms > EAGER_MS)) track.flowsSinceMs = clock.now();
     track.hasPacket = true;
   };
-  const tell = async (): Promise<void> => {
+  const notify = async (): Promise<void> => {
     if (!isBegun) return;
     const received = connection.getTransceivers().flatMap(({ mid, currentDirection }) => (currentDirection?.includes('recv') ? [mid] : []));
     const report = await connection.getStats();
-    toldMs = clock.now();
+    reportedMs = clock.now();
     report.forEach(noteFirsts);
     const streams = [...report.values()]
       .filter(({ type, mid = '' }) =>
         type === 'inbound-rtp' ? received.includes(mid) : type === 'outbound-rtp' || type === 'remote-inbound-rtp',
       )
       .map((stats) => {
-        const { publisher = `mid ${stats.mid}`, flowsSinceMs = toldMs } = tracks.get(stats.trackIdentifier) ?? {};
-        return { ...stats, codec: report.get(stats.codecId)?.mimeType?.split('/')[1], publisher, flowingMs: toldMs - flowsSinceMs };
+        const { publisher = `mid ${stats.mid}`, flowsSinceMs = reportedMs } = tracks.get(stats.trackIdentifier) ?? {};
+        return { ...stats, codec: report.get(stats.codecId)?.mimeType?.split('/')[1], publisher, flowingMs: reportedMs - flowsSinceMs };
       });
     const rttS = pairOf(report)?.currentRoundTripTime;
     await window.quiltTell({ what: 'stats', connection: id, rttMs: rttS === undefined ? null : 1000 * rttS, streams });
   };
   const watch = async (): Promise<void> => {
     isBegun = true;
-    toldMs = clock.now();
-    for (const track of tracks.values()) track.dueMs = toldMs;
+    reportedMs = clock.now();
+    for (const track of tracks.values()) track.dueMs = reportedMs;
     const report = await connection.getStats();
     void window.quiltTell({ what: 'path', kind: report.get(pairOf(report)?.localCandidateId)?.candidateType });
     while (connection.signalingState !== 'closed') {
       const isEager = [...tracks.values()].some(({ dueMs, flowsSinceMs }) => flowsSinceMs === undefined && clock.now() < dueMs + EAGER_MS);
-      if (clock.now() >= toldMs + INTERVAL_MS) await tell();
+      if (clock.now() >= reportedMs + INTERVAL_MS) await notify();
       else if (isEager) (await connection.getStats()).forEach(noteFirsts);
-      await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
   };
   connection.addEventListener('track', ({ track, streams }) => tracks.set(track.id, { publisher: streams[0]?.id, dueMs: clock.now() }));
@@ -161,13 +168,13 @@ function watchStreams(window: PageWindow, connection: Connection, id: string): (
     'connectionstatechange',
     () => !isBegun && connection.connectionState === 'connected' && watch().catch(() => {}),
   );
-  return () => tell().catch(() => {});
+  return () => notify().catch(() => {});
 }
 
 /** Guards and observes every peer connection that the page creates. */
 function watchPeers(window: PageWindow, guard: Guard, join: typeof watchJoin, streams: typeof watchStreams, timeoutMs: number): void {
   const clock = window.performance;
-  const open = new Map<Connection, () => Promise<void>>();
+  const open = new Map<PagePeerConnection, () => Promise<void>>();
   let madeCount = 0;
   const { prototype } = window.RTCPeerConnection;
   const { close } = prototype;
@@ -178,14 +185,14 @@ function watchPeers(window: PageWindow, guard: Guard, join: typeof watchJoin, st
   };
   window.RTCPeerConnection = new Proxy(window.RTCPeerConnection, {
     construct(native, [configuration], derived) {
-      const connection: Connection = Reflect.construct(native, [guard.admitted(configuration)], derived);
+      const connection: PagePeerConnection = Reflect.construct(native, [guard.admitted(configuration)], derived);
       join(window, connection, guard, timeoutMs);
       open.set(connection, streams(window, connection, `${clock.timeOrigin} ${madeCount++}`));
       return connection;
     },
   });
   window.webkitRTCPeerConnection = window.RTCPeerConnection;
-  window.quiltFlush = () => Promise.all([...open.values()].map((tell) => tell()));
+  window.quiltFlush = () => Promise.all([...open.values()].map((notify) => notify()));
 }
 
 /** `patterns` match the host:port of the run's targets. */

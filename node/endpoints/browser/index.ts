@@ -5,12 +5,12 @@
 import type { Problem } from '../../base/errors.ts';
 import { missingFiles } from '../../http/link.ts';
 import { createWorstPairs } from '../../webrtc/worst-pairs.ts';
-import type { EndpointFactory, EndpointType, GroupContext, MachineFacts } from '../endpoint.ts';
-import { INSTALL_HINT, prepareChromium, programsOf } from './chromium.ts';
+import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../endpoint.ts';
+import { chromiumCandidates, INSTALL_HINT, prepareChromium } from './chromium.ts';
 import { browserMetrics } from './metrics.ts';
-import { type BrowserOptions, optionsShape } from './options.ts';
+import { type BrowserOptions, optionsSchema } from './options.ts';
 import { isWebUrl, loadSteps, stepNames } from './steps.ts';
-import { Visit } from './visit.ts';
+import { BrowserEndpoint } from './visit.ts';
 
 function urlsOf({ url, steps }: BrowserOptions): { key: string; url: string }[] {
   return [
@@ -19,7 +19,7 @@ function urlsOf({ url, steps }: BrowserOptions): { key: string; url: string }[] 
   ];
 }
 
-function check(options: BrowserOptions, facts: MachineFacts): Problem[] {
+function check(options: BrowserOptions, facts: ValidationEnvironment): Problem[] {
   const files = (['script', 'camera', 'microphone'] as const).flatMap((key) =>
     options[key] === undefined ? [] : [{ key, path: options[key] }],
   );
@@ -27,7 +27,7 @@ function check(options: BrowserOptions, facts: MachineFacts): Problem[] {
   for (const { key, url } of urlsOf(options)) {
     if (!url.includes('${') && !isWebUrl(url)) problems.push({ code: 'QUILT_BROWSER_URL', message: `not an http(s) URL: ${url}`, key });
   }
-  if (!programsOf(options).some((name) => facts.commandExists(name))) {
+  if (!chromiumCandidates(options).some((name) => facts.commandExists(name))) {
     problems.push({
       code: 'QUILT_BROWSER_MISSING',
       message: `${options.chromium ?? 'Chromium'} was not found on this machine`,
@@ -43,7 +43,7 @@ async function prepare(group: GroupContext<BrowserOptions>): Promise<EndpointFac
   const chromium = await prepareChromium(group);
   const pairs = createWorstPairs(group.group);
   return {
-    create: (context) => new Visit({ group, chromium, steps, onPair: pairs.add }, context),
+    create: (context) => new BrowserEndpoint({ group, chromium, steps, onPair: pairs.add }, context),
     takeSeries: pairs.takeSeries,
     close: chromium.close,
   };
@@ -52,7 +52,7 @@ async function prepare(group: GroupContext<BrowserOptions>): Promise<EndpointFac
 export const endpointType: EndpointType<BrowserOptions> = {
   type: 'browser',
   summary: 'a real Chromium on your page: runs steps or a script, and measures WebRTC statistics, page errors and Web Vitals',
-  options: optionsShape,
+  options: optionsSchema,
   check,
   targets: (options) => urlsOf(options).map(({ url }) => url),
   metrics: browserMetrics,

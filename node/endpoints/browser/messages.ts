@@ -9,7 +9,7 @@ const total = amount.catch(0);
 const text = z.string().transform((all) => all.slice(0, 200));
 const media = z.enum(['audio', 'video']);
 
-const streamShape = z.object({
+const streamSchema = z.object({
   id: text,
   type: z.enum(['inbound-rtp', 'outbound-rtp', 'remote-inbound-rtp']),
   kind: media,
@@ -36,16 +36,16 @@ const streamShape = z.object({
   totalFreezesDuration: total,
 });
 
-export const messageShape = z.discriminatedUnion('what', [
+export const pageMessageSchema = z.discriminatedUnion('what', [
   z.object({ what: z.literal('vital'), name: z.enum(['ttfb', 'fcp', 'lcp', 'inp', 'cls']), value: amount }),
   z.object({ what: z.literal('phase'), name: z.enum(['join', 'signalling', 'ice', 'dtls', 'first_key_frame']), ms: amount }),
   z.object({ what: z.literal('first-packet'), media, ms: amount }),
   z.object({ what: z.literal('path'), kind: z.enum(['host', 'srflx', 'relay']).catch('srflx') }),
   z.object({ what: z.literal('refused'), hostPort: text }),
   z.object({ what: z.literal('failed'), cause: z.enum(['ice-failed', 'dtls-failed', 'consent-expired', 'target-refused']) }),
-  z.object({ what: z.literal('stats'), connection: text, rttMs: amount.nullable(), streams: z.array(streamShape).max(1000) }),
+  z.object({ what: z.literal('stats'), connection: text, rttMs: amount.nullable(), streams: z.array(streamSchema).max(1000) }),
 ]);
 
-export type StreamStats = z.output<typeof streamShape>;
-export type Message = z.output<typeof messageShape>;
-export type StatsMessage = Extract<Message, { what: 'stats' }>;
+export type PageStreamStats = z.output<typeof streamSchema>;
+export type PageMessage = z.output<typeof pageMessageSchema>;
+export type StatsMessage = Extract<PageMessage, { what: 'stats' }>;

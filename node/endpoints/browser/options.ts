@@ -2,20 +2,20 @@
 // microphone input. Selectors use Playwright's syntax.
 
 import { z } from 'zod';
-import { durationShape, nameShape } from '../../plan/option-shapes.ts';
+import { durationSchema, nameSchema } from '../../plan/option-shapes.ts';
 
 const ACTIONS = ['goto', 'fill', 'click', 'wait', 'pause'] as const;
 const text = z.string().min(1);
 
-const stepShape = z
+const stepSchema = z
   .strictObject({
-    name: nameShape.optional().describe('Name of the step in the report. Defaults to its action and number.'),
+    name: nameSchema.optional().describe('Name of the step in the report. Defaults to its action and number.'),
     goto: text.optional().describe('Opens this URL.'),
     fill: text.optional().describe('Types `with` into the field with this selector.'),
     with: z.string().optional(),
     click: text.optional().describe('Clicks the element with this selector.'),
     wait: text.optional().describe('Waits until the element with this selector is visible.'),
-    pause: durationShape.optional(),
+    pause: durationSchema.optional(),
   })
   .refine(
     (step) => ACTIONS.filter((action) => step[action] !== undefined).length === 1,
@@ -26,9 +26,9 @@ const stepShape = z
     "`fill` and `with` must be used together: { fill: '#name', with: Ann }",
   );
 
-export const optionsShape = z.strictObject({
+export const optionsSchema = z.strictObject({
   url: text.describe('URL of the first page to open.'),
-  steps: z.array(stepShape).max(100).default([]).describe('Steps to perform on the page. A failed step ends the session.'),
+  steps: z.array(stepSchema).max(100).default([]).describe('Steps to perform on the page. A failed step ends the session.'),
   script: text
     .regex(/\.m[jt]s$/, 'expected a module: ./name.mjs or ./name.mts')
     .optional()
@@ -41,7 +41,7 @@ export const optionsShape = z.strictObject({
     .regex(/\.wav$/, 'expected a .wav file')
     .optional()
     .describe('Audio file for the microphone, played in a loop. Defaults to beeps.'),
-  timeout: durationShape
+  timeout: durationSchema
     .refine((ms) => ms > 0, 'must be more than 0s')
     .default(30_000)
     .describe('Timeout for each step, and for a peer connection to connect.'),
@@ -51,5 +51,5 @@ export const optionsShape = z.strictObject({
   costMillicores: z.number().positive().max(64_000).default(300).describe('CPU that one page needs, in millicores.'),
 });
 
-export type BrowserOptions = z.output<typeof optionsShape>;
-export type WrittenStep = z.output<typeof stepShape>;
+export type BrowserOptions = z.output<typeof optionsSchema>;
+export type BrowserStepOptions = z.output<typeof stepSchema>;

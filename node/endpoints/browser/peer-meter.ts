@@ -5,7 +5,7 @@ import { mosOf } from '../../media/emodel.ts';
 import type { Recorder, Tags } from '../../report/stats-types.ts';
 import type { PairQuality } from '../../webrtc/types.ts';
 import { videoScore } from '../../webrtc/video-score.ts';
-import type { StatsMessage, StreamStats } from './messages.ts';
+import type { PageStreamStats, StatsMessage } from './messages.ts';
 
 /** A shorter interval has too few packets and frames for a quality score. */
 const INTERVAL_MS_MIN = 1_000;
@@ -14,14 +14,14 @@ const STREAMS_MAX = 2_000;
 /** A freeze lasts at least 150 ms, so an interval cannot contain more than this. */
 const FREEZES_MAX = 40;
 
-type Total = { [Key in keyof StreamStats]: StreamStats[Key] extends number ? Key : never }[keyof StreamStats];
+type Total = { [Key in keyof PageStreamStats]: PageStreamStats[Key] extends number ? Key : never }[keyof PageStreamStats];
 /** Returns the increase of a cumulative statistic during the interval. */
-type Growth = (total: Total) => number;
+type StatDelta = (total: Total) => number;
 
 interface Stream {
-  stats: StreamStats;
+  stats: PageStreamStats;
   /** Duration of an ongoing freeze that has already been counted here. The browser counts a freeze only when it ends. */
-  stillMs: number;
+  ongoingFreezeMs: number;
 }
 
 export class PeerMeter {
@@ -34,73 +34,73 @@ export class PeerMeter {
     this.#onScore = onScore;
   }
 
-  take({ connection, rttMs, streams }: StatsMessage): void {
+  record({ connection, rttMs, streams }: StatsMessage): void {
     if (rttMs !== null) this.#recorder.trend('webrtc_rtt').record(rttMs);
     for (const stats of streams) {
       const key = `${connection} ${stats.id}`;
       const before = this.#streams.get(key);
-      const stream = { stats, stillMs: before?.stillMs ?? 0 };
+      const stream = { stats, ongoingFreezeMs: before?.ongoingFreezeMs ?? 0 };
       this.#streams.delete(key);
       this.#streams.set(key, stream);
       if (this.#streams.size > STREAMS_MAX) this.#streams.delete(this.#streams.keys().next().value as string);
-      const grown: Growth = (total) => Math.max(0, stats[total] - (before?.stats[total] ?? 0));
+      const delta: StatDelta = (total) => Math.max(0, stats[total] - (before?.stats[total] ?? 0));
       if (stats.type === 'remote-inbound-rtp') this.#recorder.trend('webrtc_sent_loss', { media: stats.kind }).record(stats.fractionLost);
-      else this.#count(stats, grown);
-      if (stats.type === 'inbound-rtp' && grown('flowingMs') >= INTERVAL_MS_MIN) this.#judge(stream, grown, rttMs ?? 0);
+      else this.#count(stats, delta);
+      if (stats.type === 'inbound-rtp' && delta('flowingMs') >= INTERVAL_MS_MIN) this.#recordQuality(stream, delta, rttMs ?? 0);
     }
   }
 
-  #count({ type, kind: media }: StreamStats, grown: Growth): void {
+  #count({ type, kind: media }: PageStreamStats, delta: StatDelta): void {
     const recorder = this.#recorder;
     const by = type === 'inbound-rtp' ? 'us' : 'peer';
-    recorder.counter('webrtc_packets_sent', { media }).add(grown('packetsSent'));
-    recorder.counter('webrtc_bytes_sent', { media }).add(grown('bytesSent') + grown('headerBytesSent'));
-    recorder.counter('webrtc_packets_received', { media }).add(grown('packetsReceived'));
-    recorder.counter('webrtc_bytes_received', { media }).add(grown('bytesReceived') + grown('headerBytesReceived'));
-    recorder.counter('webrtc_nacks', { by }).add(grown('nackCount'));
-    recorder.counter('webrtc_key_requests', { by }).add(grown('pliCount') + grown('firCount'));
+    recorder.counter('webrtc_packets_sent', { media }).add(delta('packetsSent'));
+    recorder.counter('webrtc_bytes_sent', { media }).add(delta('bytesSent') + delta('headerBytesSent'));
+    recorder.counter('webrtc_packets_received', { media }).add(delta('packetsReceived'));
+    recorder.counter('webrtc_bytes_received', { media }).add(delta('bytesReceived') + delta('headerBytesReceived'));
+    recorder.counter('webrtc_nacks', { by }).add(delta('nackCount'));
+    recorder.counter('webrtc_key_requests', { by }).add(delta('pliCount') + delta('firCount'));
   }
 
   /** Windows hold only integer counts. */
-  #share(metric: string, part: number, whole: number, tags: Tags = {}): void {
+  #recordRate(metric: string, part: number, whole: number, tags: Tags = {}): void {
     const rate = this.#recorder.rate(metric, tags);
     rate.add(true, Math.round(part));
     rate.add(false, Math.round(whole - part));
   }
 
-  #judge(stream: Stream, grown: Growth, rttMs: number): void {
+  #recordQuality(stream: Stream, delta: StatDelta, rttMs: number): void {
     const { kind, codec, jitter, publisher } = stream.stats;
     const tags = { media: kind };
-    this.#recorder.trend('webrtc_bitrate', tags).record((8000 * grown('bytesReceived')) / grown('flowingMs'));
-    if (kind === 'video') this.#onScore({ publisher, kind, score: this.#judgeVideo(stream, grown) });
+    this.#recorder.trend('webrtc_bitrate', tags).record((8000 * delta('bytesReceived')) / delta('flowingMs'));
+    if (kind === 'video') this.#onScore({ publisher, kind, score: this.#recordVideoQuality(stream, delta) });
     // Packets retransmitted over RTX count as received, but remain in the lost count.
-    const repeated = grown('retransmittedPacketsReceived');
-    const lost = grown('packetsLost');
-    const expected = Math.max(0, grown('packetsReceived') - repeated) + lost;
+    const retransmitted = delta('retransmittedPacketsReceived');
+    const lost = delta('packetsLost');
+    const expected = Math.max(0, delta('packetsReceived') - retransmitted) + lost;
     if (expected === 0) return;
-    const unrepaired = Math.max(0, lost - repeated);
-    this.#share('webrtc_lost', lost, expected, tags);
-    this.#share('webrtc_unrepaired', unrepaired, expected, tags);
+    const unrepaired = Math.max(0, lost - retransmitted);
+    this.#recordRate('webrtc_lost', lost, expected, tags);
+    this.#recordRate('webrtc_unrepaired', unrepaired, expected, tags);
     this.#recorder.trend('webrtc_jitter', tags).record(1000 * jitter);
-    const score = mosOf({ codec, lossShare: unrepaired / expected, oneWayDelayMs: rttMs / 2, jitterMs: 1000 * jitter });
+    const score = mosOf({ codec, lossRatio: unrepaired / expected, oneWayDelayMs: rttMs / 2, jitterMs: 1000 * jitter });
     if (score === null) return;
     this.#recorder.trend('webrtc_mos').record(score);
     this.#onScore({ publisher, kind, score });
   }
 
-  #judgeVideo(stream: Stream, grown: Growth): number {
+  #recordVideoQuality(stream: Stream, delta: StatDelta): number {
     const recorder = this.#recorder;
-    const intervalMs = grown('flowingMs');
-    const framesPerSecond = (1000 * grown('framesDecoded')) / intervalMs;
-    const endedMs = 1000 * grown('totalFreezesDuration');
-    const freezeCount = Math.min(grown('freezeCount'), FREEZES_MAX);
+    const intervalMs = delta('flowingMs');
+    const framesPerSecond = (1000 * delta('framesDecoded')) / intervalMs;
+    const endedMs = 1000 * delta('totalFreezesDuration');
+    const freezeCount = Math.min(delta('freezeCount'), FREEZES_MAX);
     for (let left = freezeCount; left > 0; left--) recorder.trend('webrtc_freeze_duration').record(endedMs / freezeCount);
     const isStill = framesPerSecond === 0;
-    const frozenMs = isStill ? intervalMs : Math.min(intervalMs, Math.max(0, endedMs - stream.stillMs));
-    stream.stillMs = isStill ? stream.stillMs + intervalMs : 0;
+    const frozenMs = isStill ? intervalMs : Math.min(intervalMs, Math.max(0, endedMs - stream.ongoingFreezeMs));
+    stream.ongoingFreezeMs = isStill ? stream.ongoingFreezeMs + intervalMs : 0;
     const height = stream.stats.frameHeight;
-    const score = videoScore({ height, framesPerSecond, frozenShare: frozenMs / intervalMs });
-    this.#share('webrtc_frozen', frozenMs, intervalMs);
+    const score = videoScore({ height, framesPerSecond, frozenRatio: frozenMs / intervalMs });
+    this.#recordRate('webrtc_frozen', frozenMs, intervalMs);
     recorder.trend('webrtc_frame_rate').record(framesPerSecond);
     if (height > 0) recorder.trend('webrtc_frame_height').record(height);
     recorder.trend('webrtc_video_score').record(score);

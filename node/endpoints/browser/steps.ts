@@ -6,21 +6,21 @@ import type { Page } from 'playwright-core';
 import { urlEscape } from '../../plan/filters.ts';
 import { compileTemplate, missingNames, type Template } from '../../plan/template.ts';
 import type { EndpointContext } from '../endpoint.ts';
-import type { BrowserOptions, WrittenStep } from './options.ts';
+import type { BrowserOptions, BrowserStepOptions } from './options.ts';
 
 /** The argument of a step, and of a user's script. */
-export interface Stage extends Pick<EndpointContext, 'values' | 'signal' | 'joined'> {
+export interface BrowserStepContext extends Pick<EndpointContext, 'values' | 'signal' | 'joined'> {
   readonly page: Page;
 }
 
-export interface Step {
+export interface BrowserStep {
   /** Null if the step is not measured. */
   readonly name: string | null;
-  readonly perform: (stage: Stage) => Promise<unknown>;
+  readonly perform: (stepContext: BrowserStepContext) => Promise<unknown>;
 }
 
 /** A step that cannot be executed as written. It counts as a generator error. */
-export class StepUnusable extends Error {
+export class InvalidStepError extends Error {
   override readonly cause: string;
 
   constructor(cause: string, message: string) {
@@ -30,13 +30,13 @@ export class StepUnusable extends Error {
 }
 
 /** A page failed to load. The cause is reported through its request, like that of any other request. */
-export class PageMissing extends Error {}
+export class PageLoadError extends Error {}
 
 export const isWebUrl = (url: string): boolean => /^https?:\/\//i.test(url) && URL.canParse(url);
 
-function render(template: Template, { values }: Stage): string {
+function render(template: Template, { values }: BrowserStepContext): string {
   const text = template.render(values);
-  if (text === undefined) throw new StepUnusable('cannot-render', `no value for ${missingNames(template, values).join(', ')}`);
+  if (text === undefined) throw new InvalidStepError('cannot-render', `no value for ${missingNames(template, values).join(', ')}`);
   return text;
 }
 
@@ -44,39 +44,46 @@ function render(template: Template, { values }: Stage): string {
 export const flushPage = (page: Page): Promise<unknown> => Promise.allSettled(page.frames().map((frame) => frame.evaluate('quiltFlush()')));
 
 async function open(page: Page, url: string): Promise<void> {
-  if (!isWebUrl(url)) throw new StepUnusable('invalid-request', `not an http(s) URL: ${url}`);
+  if (!isWebUrl(url)) throw new InvalidStepError('invalid-request', `not an http(s) URL: ${url}`);
   void flushPage(page);
   const response = await page.goto(url).catch((error: Error) => {
-    throw /net::ERR_(?!ABORTED)/.test(error.message) ? new PageMissing() : error;
+    throw /net::ERR_(?!ABORTED)/.test(error.message) ? new PageLoadError() : error;
   });
-  if (response !== null && response.status() >= 400) throw new PageMissing();
+  if (response !== null && response.status() >= 400) throw new PageLoadError();
 }
 
-function compileStep(written: WrittenStep, index: number): Step {
+function compileStep(written: BrowserStepOptions, index: number): BrowserStep {
   const { goto, fill, click, wait, pause } = written;
-  const step = (action: string, perform: Step['perform']): Step => ({ name: written.name ?? `${action}-${index + 1}`, perform });
+  const step = (action: string, perform: BrowserStep['perform']): BrowserStep => ({
+    name: written.name ?? `${action}-${index + 1}`,
+    perform,
+  });
   if (pause !== undefined) return { name: null, perform: ({ page }) => page.waitForTimeout(pause) };
   if (goto !== undefined) {
     const url = compileTemplate(goto, urlEscape);
-    return step('goto', (stage) => open(stage.page, render(url, stage)));
+    return step('goto', (stepContext) => open(stepContext.page, render(url, stepContext)));
   }
   const selector = compileTemplate(fill ?? click ?? wait ?? '');
-  const found = (stage: Stage) => stage.page.locator(render(selector, stage)).filter({ visible: true }).first();
-  if (click !== undefined) return step('click', (stage) => found(stage).click());
-  if (wait !== undefined) return step('wait', (stage) => found(stage).waitFor());
+  const found = (stepContext: BrowserStepContext) =>
+    stepContext.page.locator(render(selector, stepContext)).filter({ visible: true }).first();
+  if (click !== undefined) return step('click', (stepContext) => found(stepContext).click());
+  if (wait !== undefined) return step('wait', (stepContext) => found(stepContext).waitFor());
   const text = compileTemplate(written.with ?? '');
-  return step('fill', (stage) => found(stage).fill(render(text, stage)));
+  return step('fill', (stepContext) => found(stepContext).fill(render(text, stepContext)));
 }
 
-const writtenSteps = ({ url, steps }: BrowserOptions): Step[] => [compileStep({ name: 'open', goto: url }, 0), ...steps.map(compileStep)];
+const compileSteps = ({ url, steps }: BrowserOptions): BrowserStep[] => [
+  compileStep({ name: 'open', goto: url }, 0),
+  ...steps.map(compileStep),
+];
 
 export function stepNames(options: BrowserOptions): string[] {
-  return [...writtenSteps(options).flatMap(({ name }) => name ?? []), ...(options.script === undefined ? [] : ['script'])];
+  return [...compileSteps(options).flatMap(({ name }) => name ?? []), ...(options.script === undefined ? [] : ['script'])];
 }
 
-export async function loadSteps(options: BrowserOptions, scenarioFolder: string): Promise<Step[]> {
-  if (options.script === undefined) return writtenSteps(options);
+export async function loadSteps(options: BrowserOptions, scenarioFolder: string): Promise<BrowserStep[]> {
+  if (options.script === undefined) return compileSteps(options);
   const { default: perform } = await import(pathToFileURL(resolve(scenarioFolder, options.script)).href);
   if (typeof perform !== 'function') throw new Error(`${options.script} must have: export default async ({ page }) => { ... }`);
-  return [...writtenSteps(options), { name: 'script', perform }];
+  return [...compileSteps(options), { name: 'script', perform }];
 }

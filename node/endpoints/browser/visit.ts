@@ -6,19 +6,19 @@ import type { Trace } from '../../base/trace.ts';
 import type { PairQuality } from '../../webrtc/types.ts';
 import type { Endpoint, EndpointContext, GroupContext } from '../endpoint.ts';
 import { type Chromium, NO_BYPASS } from './chromium.ts';
-import { type Gate, openGate } from './gate.ts';
+import { type AllowlistProxy, startAllowlistProxy } from './gate.ts';
 import { pageScript } from './in-page.ts';
 import type { BrowserOptions } from './options.ts';
-import { flushPage, type Step } from './steps.ts';
-import { firstLineOf, Witness } from './witness.ts';
+import { type BrowserStep, flushPage } from './steps.ts';
+import { firstLineOf, PageObserver } from './witness.ts';
 
 /** Time allowed for the last statistics and the page's own teardown. It is limited to half of the grace period. */
-const GOODBYE_MS_MAX = 3_000;
+const TEARDOWN_MS_MAX = 3_000;
 
-export interface VisitComponents {
+export interface BrowserEndpointComponents {
   readonly group: GroupContext<BrowserOptions>;
   readonly chromium: Chromium;
-  readonly steps: readonly Step[];
+  readonly steps: readonly BrowserStep[];
   readonly onPair: (quality: PairQuality) => void;
 }
 
@@ -32,18 +32,18 @@ function traceRequests(session: BrowserContext, trace: Trace): void {
   );
 }
 
-export class Visit implements Endpoint {
-  readonly #components: VisitComponents;
+export class BrowserEndpoint implements Endpoint {
+  readonly #components: BrowserEndpointComponents;
   readonly #context: EndpointContext;
-  readonly #witness: Witness;
+  readonly #observer: PageObserver;
   readonly #over = Promise.withResolvers<void>();
   #isOver = false;
   #page: Page | null = null;
 
-  constructor(components: VisitComponents, context: EndpointContext) {
+  constructor(components: BrowserEndpointComponents, context: EndpointContext) {
     this.#components = components;
     this.#context = context;
-    this.#witness = new Witness(components.group, context, components.onPair);
+    this.#observer = new PageObserver(components.group, context, components.onPair);
   }
 
   leave(): void {
@@ -52,23 +52,23 @@ export class Visit implements Endpoint {
   }
 
   async run(): Promise<void> {
-    const gate = await openGate(this.#witness);
-    if (this.#context.leaving !== null) return gate.close();
-    const session = this.#openSession(gate);
-    session.then((opened) => this.#browse(opened)).catch((error) => this.#lose('browser-not-started', firstLineOf(error)));
+    const proxy = await startAllowlistProxy(this.#observer);
+    if (this.#context.leaving !== null) return proxy.close();
+    const session = this.#openSession(proxy);
+    session.then((opened) => this.#browse(opened)).catch((error) => this.#failAsGeneratorError('browser-not-started', firstLineOf(error)));
     await this.#over.promise;
-    if (this.#page !== null && this.#context.leaving !== 'now') await this.#sayGoodbye(this.#page);
-    this.#witness.end();
-    gate.close();
+    if (this.#page !== null && this.#context.leaving !== 'now') await this.#closePagesGracefully(this.#page);
+    this.#observer.end();
+    proxy.close();
     // This fails only if the browser has exited, in which case the context is already closed.
     session.then((opened) => opened.close()).catch(() => {});
   }
 
-  async #openSession(gate: Gate): Promise<BrowserContext> {
+  async #openSession(proxy: AllowlistProxy): Promise<BrowserContext> {
     const { chromium, group } = this.#components;
     const browser = await chromium.browser();
     return browser.newContext({
-      proxy: { server: gate.url, bypass: NO_BYPASS },
+      proxy: { server: proxy.url, bypass: NO_BYPASS },
       ignoreHTTPSErrors: group.options.insecureTls,
       acceptDownloads: false,
       permissions: ['camera', 'microphone'],
@@ -77,17 +77,19 @@ export class Visit implements Endpoint {
 
   async #browse(session: BrowserContext): Promise<void> {
     const { options, admitTarget, recorder, clock, trace } = this.#components.group;
-    const witness = this.#witness;
+    const observer = this.#observer;
     session.setDefaultTimeout(options.timeout);
-    session.on('response', (response) => witness.answered(response));
+    session.on('response', (response) => observer.handleResponse(response));
     if (trace !== undefined) traceRequests(session, trace);
-    session.on('requestfailed', (request) => witness.requestFailed(request));
-    session.on('weberror', (thrown) => witness.blame('target', 'page-error', firstLineOf(thrown.error())));
-    session.on('close', () => this.#lose('browser-crashed', 'Chromium exited during a session'));
-    await session.exposeFunction('quiltTell', (told: unknown) => witness.hear(told));
+    session.on('requestfailed', (request) => observer.requestFailed(request));
+    session.on('weberror', (thrown) => observer.reportError('target', 'page-error', firstLineOf(thrown.error())));
+    session.on('close', () => this.#failAsGeneratorError('browser-crashed', 'Chromium exited during a session'));
+    await session.exposeFunction('quiltTell', (message: unknown) => observer.handleMessage(message));
     await session.addInitScript(pageScript(admitTarget.patterns ?? [], options.timeout));
     const page = await session.newPage();
-    page.on('crash', () => this.#lose('browser-crashed', 'the renderer process of a page crashed: is there enough memory?'));
+    page.on('crash', () =>
+      this.#failAsGeneratorError('browser-crashed', 'the renderer process of a page crashed: is there enough memory?'),
+    );
     this.#page = page;
     recorder.trend('browser_start').record(clock.nowMs() - this.#context.dueMs);
     for (const step of this.#components.steps) if (!this.#isOver) await this.#perform(step, page);
@@ -99,7 +101,7 @@ export class Visit implements Endpoint {
     this.#context.session?.('up');
   };
 
-  async #perform({ name, perform }: Step, page: Page): Promise<void> {
+  async #perform({ name, perform }: BrowserStep, page: Page): Promise<void> {
     const { recorder, clock, trace } = this.#components.group;
     if (name !== null) trace?.({ kind: 'state', protocol: 'browser', text: `step ${name}` });
     const { values, signal } = this.#context;
@@ -112,28 +114,28 @@ export class Visit implements Endpoint {
     } catch (error) {
       if (name === null || this.#isOver) return;
       recorder.rate('browser_step_failed', { name }).add(true);
-      this.#witness.stepFailed(name, error);
+      this.#observer.stepFailed(name, error);
       this.#context.session?.('lost');
-      this.#context.thrownOut();
+      this.#context.disconnected();
       this.leave();
     }
   }
 
-  #lose(cause: string, example: string): void {
+  #failAsGeneratorError(cause: string, example: string): void {
     if (this.#isOver) return;
-    this.#witness.blame('generator', cause, example);
-    this.#context.thrownOut();
+    this.#observer.reportError('generator', cause, example);
+    this.#context.disconnected();
     this.leave();
   }
 
-  async #sayGoodbye(page: Page): Promise<void> {
+  async #closePagesGracefully(page: Page): Promise<void> {
     const { clock } = this.#components.group;
-    const said = new AbortController();
-    const goodbyes = page
+    const tornDown = new AbortController();
+    const teardowns = page
       .context()
       .pages()
       .map((each) => flushPage(each).then(() => each.goto('about:blank')));
-    void Promise.allSettled(goodbyes).then(() => said.abort());
-    await clock.until(clock.nowMs() + Math.min(GOODBYE_MS_MAX, this.#context.graceMs / 2), said.signal);
+    void Promise.allSettled(teardowns).then(() => tornDown.abort());
+    await clock.until(clock.nowMs() + Math.min(TEARDOWN_MS_MAX, this.#context.graceMs / 2), tornDown.signal);
   }
 }

@@ -9,10 +9,10 @@ import { hostPortOf } from '../../base/host-port.ts';
 import { networkCause } from '../../base/network-cause.ts';
 import type { PairQuality } from '../../webrtc/types.ts';
 import type { EndpointContext, GroupContext } from '../endpoint.ts';
-import type { GateInit } from './gate.ts';
-import { messageShape } from './messages.ts';
+import type { AllowlistProxyInit } from './gate.ts';
+import { pageMessageSchema } from './messages.ts';
 import { PeerMeter } from './peer-meter.ts';
-import { PageMissing, StepUnusable } from './steps.ts';
+import { InvalidStepError, PageLoadError } from './steps.ts';
 
 /** Maximum number of hosts remembered to explain a later failure. */
 const HOSTS_MAX = 100;
@@ -27,16 +27,16 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Removes the credentials and the query, which may contain secrets. */
-const shown = (url: string): string => url.replace(/[?#].*/, '').replace(/\/\/[^/]*@/, '//');
+const redactUrl = (url: string): string => url.replace(/[?#].*/, '').replace(/\/\/[^/]*@/, '//');
 
 export const firstLineOf = (error: unknown): string => (error instanceof Error ? error.message : String(error)).split('\n', 1).join();
 
-export class Witness implements GateInit {
+export class PageObserver implements AllowlistProxyInit {
   readonly #group: Pick<GroupContext<unknown>, 'recorder' | 'admitTarget'>;
   readonly #context: EndpointContext;
   readonly #meter: PeerMeter;
   readonly #refused = new Set<string>();
-  readonly #unreached = new Map<string, Error>();
+  readonly #connectErrors = new Map<string, Error>();
   /** Web Vitals of the current document that can still increase. */
   readonly #vitals = new Map<string, number>();
   #isOver = false;
@@ -46,12 +46,12 @@ export class Witness implements GateInit {
     this.#context = context;
     const subscriber = context.values['endpoint.id'] ?? group.group;
     this.#meter = new PeerMeter(group.recorder, (quality) => {
-      context.scored?.(quality.kind, quality.score);
+      context.reportScore?.(quality.kind, quality.score);
       onPair({ ...quality, subscriber });
     });
   }
 
-  readonly admits = (hostPort: string): boolean => {
+  readonly isAllowed = (hostPort: string): boolean => {
     const { recorder } = this.#group;
     recorder.counter('browser_connections').add(1);
     if (this.#isTarget(hostPort)) return true;
@@ -61,12 +61,12 @@ export class Witness implements GateInit {
   };
 
   readonly onFailed = (hostPort: string, error: Error): void => {
-    if (this.#unreached.size >= HOSTS_MAX) this.#unreached.clear();
-    this.#unreached.set(hostPort, error);
+    if (this.#connectErrors.size >= HOSTS_MAX) this.#connectErrors.clear();
+    this.#connectErrors.set(hostPort, error);
   };
 
-  hear(told: unknown): void {
-    const { data: message } = messageShape.safeParse(told);
+  handleMessage(raw: unknown): void {
+    const { data: message } = pageMessageSchema.safeParse(raw);
     if (message === undefined || this.#isOver) return;
     const { recorder } = this.#group;
     switch (message.what) {
@@ -86,55 +86,59 @@ export class Witness implements GateInit {
         this.#noteRefused(message.hostPort);
         break;
       case 'failed':
-        this.blame(
+        this.reportError(
           message.cause === 'target-refused' ? 'generator' : 'target',
           message.cause,
-          `a peer connection failed${this.#refusals()}`,
+          `a peer connection failed${this.#blockedHostsNote()}`,
         );
         if (this.#context.leaving !== null) break;
         this.#context.session?.('lost');
-        this.#context.thrownOut();
+        this.#context.disconnected();
         break;
       case 'stats':
-        this.#meter.take(message);
+        this.#meter.record(message);
         break;
       default:
         unreachable(message);
     }
   }
 
-  answered(response: Response): void {
-    if (response.status() >= 400) this.blame('target', `status-${response.status()}`, shown(response.url()));
+  handleResponse(response: Response): void {
+    if (response.status() >= 400) this.reportError('target', `status-${response.status()}`, redactUrl(response.url()));
   }
 
   requestFailed(request: Request): void {
-    const said = request.failure()?.errorText ?? '';
+    const errorText = request.failure()?.errorText ?? '';
     const hostPort = hostPortOf(request.url());
     // The page canceled the request, or its status has already been counted.
-    if (hostPort === null || /ABORTED|RESPONSE_CODE_FAILURE/.test(said)) return;
-    const unreached = said.includes('SOCKS') ? this.#unreached.get(hostPort) : undefined;
+    if (hostPort === null || /ABORTED|RESPONSE_CODE_FAILURE/.test(errorText)) return;
+    const unreached = errorText.includes('SOCKS') ? this.#connectErrors.get(hostPort) : undefined;
     if (unreached !== undefined) {
       const { side, cause } = networkCause(unreached);
-      this.blame(side, cause, `${hostPort}: ${unreached.message}`, { stage: 'connect', address: hostPort });
+      this.reportError(side, cause, `${hostPort}: ${unreached.message}`, { stage: 'connect', address: hostPort });
     } else if (this.#isTarget(hostPort)) {
-      this.blame('target', CAUSES.find(([pattern]) => pattern.test(said))?.[1] ?? 'request-failed', `${shown(request.url())}: ${said}`);
-    } else if (isOfWholePage(request)) this.blame('generator', 'target-refused', `${hostPort} is not among the run's targets`);
+      this.reportError(
+        'target',
+        CAUSES.find(([pattern]) => pattern.test(errorText))?.[1] ?? 'request-failed',
+        `${redactUrl(request.url())}: ${errorText}`,
+      );
+    } else if (isTopLevelNavigation(request)) this.reportError('generator', 'target-refused', `${hostPort} is not among the run's targets`);
   }
 
   stepFailed(name: string, error: unknown): void {
-    if (error instanceof PageMissing) return;
+    if (error instanceof PageLoadError) return;
     const example = `${name}: ${firstLineOf(error)}`;
-    if (error instanceof StepUnusable) this.blame('generator', error.cause, example);
-    else if (/while parsing.* selector|not a valid/.test(example)) this.blame('generator', 'invalid-selector', example);
-    else if (error instanceof TypeError || error instanceof ReferenceError) this.blame('generator', 'script-error', example);
-    else this.blame('target', `step-failed:${name}`, example + this.#refusals());
+    if (error instanceof InvalidStepError) this.reportError('generator', error.cause, example);
+    else if (/while parsing.* selector|not a valid/.test(example)) this.reportError('generator', 'invalid-selector', example);
+    else if (error instanceof TypeError || error instanceof ReferenceError) this.reportError('generator', 'script-error', example);
+    else this.reportError('target', `step-failed:${name}`, example + this.#blockedHostsNote());
   }
 
   /** Errors caused by leaving are not reported. */
-  blame(side: 'target' | 'generator', cause: string, example: string, fields?: ErrorFields): void {
+  reportError(side: 'target' | 'generator', cause: string, example: string, fields?: ErrorFields): void {
     if (this.#isOver || this.#context.leaving !== null) return;
     if (side === 'target') this.#context.fail(cause, example, fields);
-    else this.#context.broken(cause, example);
+    else this.#context.reportGeneratorError(cause, example);
   }
 
   end(): void {
@@ -155,7 +159,7 @@ export class Witness implements GateInit {
     if (this.#refused.size < HOSTS_MAX) this.#refused.add(hostPort);
   }
 
-  #refusals(): string {
+  #blockedHostsNote(): string {
     return this.#refused.size === 0 ? '' : ` (not among the run's targets: ${[...this.#refused].slice(-HOSTS_NAMED).join(', ')})`;
   }
 
@@ -172,7 +176,7 @@ export class Witness implements GateInit {
   }
 }
 
-function isOfWholePage(request: Request): boolean {
+function isTopLevelNavigation(request: Request): boolean {
   try {
     return request.isNavigationRequest() && request.frame().parentFrame() === null;
   } catch {

@@ -5,15 +5,15 @@
 import { connect } from 'node:net';
 import { z } from 'zod';
 import { networkCause } from '../../base/network-cause.ts';
-import { durationShape } from '../../plan/option-shapes.ts';
+import { durationSchema } from '../../plan/option-shapes.ts';
 import type { EndpointContext, EndpointType, GroupContext } from '../endpoint.ts';
 
-const optionsShape = z.strictObject({
+const optionsSchema = z.strictObject({
   target: z.string().regex(/^[\w.-]+:\d+$/, 'expected host:port'),
-  every: durationShape.default(1000),
-  timeout: durationShape.default(5000),
+  every: durationSchema.default(1000),
+  timeout: durationSchema.default(5000),
 });
-type Options = z.output<typeof optionsShape>;
+type Options = z.output<typeof optionsSchema>;
 
 /** Connects and closes again. Resolves to null on success, or to the error. Never rejects, because target failures are results. */
 function tryConnect({ target, timeout }: Options, signal: AbortSignal): Promise<(Error & { code?: string }) | null> {
@@ -28,7 +28,7 @@ function tryConnect({ target, timeout }: Options, signal: AbortSignal): Promise<
   });
 }
 
-async function live(group: GroupContext<Options>, context: EndpointContext): Promise<void> {
+async function runSession(group: GroupContext<Options>, context: EndpointContext): Promise<void> {
   const { options, clock, recorder } = group;
   const { signal } = context;
   // Resolve the series once: a lookup by name and tags would cost more than recording the sample.
@@ -47,7 +47,7 @@ async function live(group: GroupContext<Options>, context: EndpointContext): Pro
     else {
       const { side, cause } = networkCause(error);
       if (side === 'target') context.fail(cause, error.message, where);
-      else context.broken(cause, error.message);
+      else context.reportGeneratorError(cause, error.message);
     }
     dueMs += options.every;
   }
@@ -56,7 +56,7 @@ async function live(group: GroupContext<Options>, context: EndpointContext): Pro
 export const endpointType: EndpointType<Options> = {
   type: 'tcp-connect',
   summary: 'opens TCP connections and measures the connect time',
-  options: optionsShape,
+  options: optionsSchema,
   targets: ({ target }) => [target],
   metrics: [
     {
@@ -71,6 +71,6 @@ export const endpointType: EndpointType<Options> = {
   async prepare(group) {
     // Fail before the run starts if the target is not allowed.
     group.admitTarget(group.options.target);
-    return { create: (context) => ({ run: () => live(group, context) }), close: async () => {} };
+    return { create: (context) => ({ run: () => runSession(group, context) }), close: async () => {} };
   },
 };

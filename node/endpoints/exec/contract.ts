@@ -52,10 +52,10 @@ const fromProgram = z.discriminatedUnion('type', [
 ]);
 
 export type FromProgram = z.output<typeof fromProgram>;
-export type Sample = Extract<FromProgram, { type: 'sample' }>;
+export type ExecSample = Extract<FromProgram, { type: 'sample' }>;
 
 /** Returns the parsed message, or a description of the error. */
-export function parseLine(line: string): FromProgram | string {
+export function parseProgramLine(line: string): FromProgram | string {
   let value: unknown;
   try {
     value = JSON.parse(line);

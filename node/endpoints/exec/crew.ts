@@ -5,154 +5,165 @@
 import type { EndpointContext, GroupContext } from '../endpoint.ts';
 import type { FromProgram } from './contract.ts';
 import type { ExecOptions } from './options.ts';
-import { logPathOf, type Program, startProgram } from './program.ts';
+import { type ExecProcess, execLogPath, startExecProcess } from './program.ts';
 import { createSampleSink, type SampleSink } from './samples.ts';
 
 /** The slot of one endpoint in a process. */
-export interface Place {
-  readonly program: Program;
+export interface ProcessSlot {
+  readonly program: ExecProcess;
   /** ID of the endpoint within its process. IDs are never reused. */
   readonly number: number;
   /** Resolves when the endpoint has finished or its process has exited. */
-  readonly over: Promise<void>;
+  readonly finished: Promise<void>;
 }
 
-export interface Crew {
-  readonly place: (context: EndpointContext) => Place;
+export interface ExecProcessPool {
+  readonly acquireSlot: (context: EndpointContext) => ProcessSlot;
   readonly close: () => Promise<void>;
 }
 
-interface Seat {
+interface HostedEndpoint {
   readonly context: EndpointContext;
   readonly done: () => void;
 }
 
-interface Member {
-  readonly program: Program;
-  readonly seats: Map<number, Seat>;
+interface PooledProcess {
+  readonly program: ExecProcess;
+  readonly slots: Map<number, HostedEndpoint>;
   readonly sink: SampleSink;
   readonly startedMs: number;
   isReady: boolean;
   isEnded: boolean;
-  seated: number;
+  sessionCount: number;
 }
 
 const WATCH_MS = 250;
 /** Idle time after which an empty multi-endpoint process is shut down. */
-const EMPTY_MS_MAX = 2_000;
+const IDLE_MS_MAX = 2_000;
 
-export function createCrew(group: GroupContext<ExecOptions>): Crew {
+export function createExecProcessPool(group: GroupContext<ExecOptions>): ExecProcessPool {
   const { options, clock } = group;
-  const members = new Set<Member>();
+  const processes = new Set<PooledProcess>();
   let started = 0;
   let timer: NodeJS.Timeout | null = null;
 
   const watch = (): void => {
     const nowMs = clock.nowMs();
-    for (const member of members) {
-      const silentMs = nowMs - member.program.lastHeardMs();
-      if (!member.isReady && nowMs - member.startedMs > options.startTimeout) {
-        member.program.breach('simulator-silent', `not ready ${options.startTimeout} ms after it was started`);
-      } else if (member.isReady && member.seats.size > 0 && silentMs > options.heartbeat) {
-        member.program.breach('simulator-silent', `no output for ${Math.round(silentMs)} ms`);
-      } else if (member.seats.size === 0 && silentMs > EMPTY_MS_MAX) member.program.dismiss();
+    for (const pooled of processes) {
+      const silentMs = nowMs - pooled.program.lastOutputMs();
+      if (!pooled.isReady && nowMs - pooled.startedMs > options.startTimeout) {
+        pooled.program.failProtocol('simulator-silent', `not ready ${options.startTimeout} ms after it was started`);
+      } else if (pooled.isReady && pooled.slots.size > 0 && silentMs > options.heartbeat) {
+        pooled.program.failProtocol('simulator-silent', `no output for ${Math.round(silentMs)} ms`);
+      } else if (pooled.slots.size === 0 && silentMs > IDLE_MS_MAX) pooled.program.shutDown();
     }
   };
-  const hire = (): Member => {
+  const spawn = (): PooledProcess => {
     timer ??= setInterval(watch, WATCH_MS);
-    const member: Member = createMember(group, started++, () => {
-      members.delete(member);
-      if (members.size > 0 || timer === null) return;
+    const pooled: PooledProcess = createPooledProcess(group, started++, () => {
+      processes.delete(pooled);
+      if (processes.size > 0 || timer === null) return;
       clearInterval(timer);
       timer = null;
     });
-    members.add(member);
-    return member;
+    processes.add(pooled);
+    return pooled;
   };
   return {
-    place(context) {
-      const free = [...members].find(
-        (member) =>
-          !member.isEnded && !member.program.isDismissed() && member.seats.size < options.endpointsPerProcess && member.seated < SEATED_MAX,
+    acquireSlot(context) {
+      const free = [...processes].find(
+        (pooled) =>
+          !pooled.isEnded &&
+          !pooled.program.isShuttingDown() &&
+          pooled.slots.size < options.endpointsPerProcess &&
+          pooled.sessionCount < SESSIONS_PER_PROCESS_MAX,
       );
-      return seat(free ?? hire(), context, options);
+      return assignSlot(free ?? spawn(), context, options);
     },
     async close() {
-      const all = [...members];
+      const all = [...processes];
       for (const { program } of all) program.kill();
-      await Promise.all(all.map(({ program }) => program.gone));
+      await Promise.all(all.map(({ program }) => program.exited));
       if (timer !== null) clearInterval(timer);
     },
   };
 }
 
 /** A process is replaced after this many sessions, so that its leaks do not accumulate over the run. */
-const SEATED_MAX = 1_000_000;
+const SESSIONS_PER_PROCESS_MAX = 1_000_000;
 
-function createMember(group: GroupContext<ExecOptions>, number: number, onGone: () => void): Member {
+function createPooledProcess(group: GroupContext<ExecOptions>, number: number, onGone: () => void): PooledProcess {
   const { options, clock, recorder, scenarioFolder, workFolder, trace } = group;
   const sink = createSampleSink(options.metrics, recorder);
-  const seats = new Map<number, Seat>();
+  const slots = new Map<number, HostedEndpoint>();
   const onEnd = (cause: string | null, example: string): void => {
-    member.isEnded = true;
-    for (const { context, done } of seats.values()) {
+    pooled.isEnded = true;
+    for (const { context, done } of slots.values()) {
       // With the reason 'now', the process is killed deliberately.
-      if (cause !== null && context.signal.reason !== 'now') context.broken(cause, example);
+      if (cause !== null && context.signal.reason !== 'now') context.reportGeneratorError(cause, example);
       done();
     }
-    seats.clear();
+    slots.clear();
     sink.close();
     onGone();
   };
-  const logPath = logPathOf(workFolder, group.group, number);
-  const program = startProgram({ options, clock, scenarioFolder, logPath, trace, onMessage: (message) => listen(member, message), onEnd });
-  const member: Member = { program, seats, sink, startedMs: clock.nowMs(), isReady: false, isEnded: false, seated: 0 };
+  const logPath = execLogPath(workFolder, group.group, number);
+  const program = startExecProcess({
+    options,
+    clock,
+    scenarioFolder,
+    logPath,
+    trace,
+    onMessage: (message) => handleMessage(pooled, message),
+    onEnd,
+  });
+  const pooled: PooledProcess = { program, slots, sink, startedMs: clock.nowMs(), isReady: false, isEnded: false, sessionCount: 0 };
   program.send({ type: 'setup', group: group.group, settings: options.settings, workFolder, endpointsMax: options.endpointsPerProcess });
-  return member;
+  return pooled;
 }
 
-function seat(member: Member, context: EndpointContext, options: ExecOptions): Place {
-  const number = member.seated++;
-  const over = new Promise<void>((resolve) => {
+function assignSlot(pooled: PooledProcess, context: EndpointContext, options: ExecOptions): ProcessSlot {
+  const number = pooled.sessionCount++;
+  const finished = new Promise<void>((resolve) => {
     const done = (): void => {
-      member.seats.delete(number);
-      if (member.seats.size === 0 && options.endpointsPerProcess === 1) member.program.dismiss();
+      pooled.slots.delete(number);
+      if (pooled.slots.size === 0 && options.endpointsPerProcess === 1) pooled.program.shutDown();
       resolve();
     };
     // A process that failed to start has ended before any endpoint was assigned to it.
-    if (member.isEnded) {
-      context.broken('simulator-not-started', options.command.join(' '));
+    if (pooled.isEnded) {
+      context.reportGeneratorError('simulator-not-started', options.command.join(' '));
       resolve();
-    } else member.seats.set(number, { context, done });
+    } else pooled.slots.set(number, { context, done });
   });
-  return { program: member.program, number, over };
+  return { program: pooled.program, number, finished };
 }
 
 /** Dispatches a message from the program to the endpoint that it concerns. */
-function listen(member: Member, message: FromProgram): void {
-  const { program, seats, sink } = member;
+function handleMessage(pooled: PooledProcess, message: FromProgram): void {
+  const { program, slots, sink } = pooled;
   switch (message.type) {
     case 'ready':
-      member.isReady = true;
+      pooled.isReady = true;
       break;
     case 'alive':
       break;
     case 'joined':
-      seats.get(message.endpoint)?.context.joined();
+      slots.get(message.endpoint)?.context.joined();
       break;
     case 'done':
-      seats.get(message.endpoint)?.done();
+      slots.get(message.endpoint)?.done();
       break;
     case 'sample': {
-      const complaint = sink.record(message);
-      if (complaint !== null) program.breach('simulator-unknown-metric', complaint);
+      const error = sink.record(message);
+      if (error !== null) program.failProtocol('simulator-unknown-metric', error);
       break;
     }
     case 'error': {
       // An error without an endpoint concerns all of them and is counted once.
-      const about = message.endpoint === undefined ? seats.values().next().value : seats.get(message.endpoint);
+      const about = message.endpoint === undefined ? slots.values().next().value : slots.get(message.endpoint);
       if (message.side === 'target') about?.context.fail(message.cause, message.example);
-      else about?.context.broken(message.cause, message.example);
+      else about?.context.reportGeneratorError(message.cause, message.example);
       break;
     }
   }

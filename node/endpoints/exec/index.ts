@@ -3,22 +3,22 @@
 // manages one process.
 
 import type { Problem } from '../../base/errors.ts';
-import { mediaProblems, needsOf } from '../../programs/sipp-scenario.ts';
+import { mediaProblems, sippRequirementsOf } from '../../programs/sipp-scenario.ts';
 import type { MetricDeclaration } from '../../report/stats-types.ts';
-import type { Endpoint, EndpointContext, EndpointFactory, EndpointType, GroupContext, MachineFacts } from '../endpoint.ts';
-import { type Crew, createCrew } from './crew.ts';
-import { type ExecOptions, optionsShape } from './options.ts';
+import type { Endpoint, EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../endpoint.ts';
+import { createExecProcessPool, type ExecProcessPool } from './crew.ts';
+import { type ExecOptions, optionsSchema } from './options.ts';
 
 /** Fraction of the grace period that the program may use before it is killed. */
-const GRACE_SHARE = 0.9;
+const GRACE_FRACTION = 0.9;
 /**
  * Time that a program gets to stop an endpoint immediately. It is shorter than the worker's own timeout, which is
  * shorter than the lease's stop time.
  */
-const NOW_MS = 400;
+const IMMEDIATE_STOP_MS = 400;
 
 /** A string such as ./like/this refers to a file of the scenario, which is copied to the nodes with it. */
-const isOwnFile = (text: string): boolean => /^\.{1,2}\/./.test(text);
+const isScenarioFile = (text: string): boolean => /^\.{1,2}\/./.test(text);
 /** A flag such as `--scenario=./call.xml` may also name an output file, so the file is copied only if it exists. */
 const FILE_IN_FLAG = /^--?[\w-]+=(\.\/.+)$/;
 
@@ -29,7 +29,7 @@ interface NamedFile {
 
 /** Finds file references at any depth. Paths with template variables are left to the program. */
 function filesIn(written: unknown, key: string): NamedFile[] {
-  if (typeof written === 'string') return isOwnFile(written) && !written.includes('${') ? [{ key, path: written }] : [];
+  if (typeof written === 'string') return isScenarioFile(written) && !written.includes('${') ? [{ key, path: written }] : [];
   if (Array.isArray(written)) return written.flatMap((item, index) => filesIn(item, `${key}[${index}]`));
   if (typeof written !== 'object' || written === null) return [];
   return Object.entries(written).flatMap(([name, item]) => filesIn(item, `${key}.${name}`));
@@ -44,7 +44,7 @@ const filesOf = ({ command, settings, environment }: ExecOptions): NamedFile[] =
 /** A path in `settings` or `environment` may name an output, such as a log file or a cache folder. */
 const isRequired = ({ key, path }: NamedFile): boolean => key.startsWith('command') || path.startsWith('./extras/');
 
-function remarks(options: ExecOptions, _written: unknown, facts: MachineFacts): Problem[] {
+function warnings(options: ExecOptions, _written: unknown, facts: ValidationEnvironment): Problem[] {
   return filesOf(options)
     .filter((file) => !isRequired(file) && !facts.fileExists(file.path))
     .map(({ key, path }) => ({
@@ -55,7 +55,7 @@ function remarks(options: ExecOptions, _written: unknown, facts: MachineFacts): 
     }));
 }
 
-function check(options: ExecOptions, facts: MachineFacts): Problem[] {
+function check(options: ExecOptions, facts: ValidationEnvironment): Problem[] {
   const { command } = options;
   const files = filesOf(options);
   const problems = files
@@ -66,14 +66,14 @@ function check(options: ExecOptions, facts: MachineFacts): Problem[] {
     });
   for (const { key, path } of files) {
     const bytes = /\.xml$/i.test(path) && facts.fileExists(path) ? facts.read(path) : null;
-    if (bytes?.ok === true && needsOf(bytes.value).ok) problems.push(...mediaProblems(path, facts, key));
+    if (bytes?.ok === true && sippRequirementsOf(bytes.value).ok) problems.push(...mediaProblems(path, facts, key));
   }
   for (const argument of command) {
     const path = FILE_IN_FLAG.exec(argument)?.[1];
     if (path !== undefined) facts.fileExists(path);
   }
   const [program = ''] = command;
-  if (!isOwnFile(program) && !facts.commandExists(program)) {
+  if (!isScenarioFile(program) && !facts.commandExists(program)) {
     const hint = 'install it, or write ./name for a file beside the scenario';
     problems.push({ code: 'QUILT_EXEC_COMMAND', message: `program ${program} was not found on this machine`, hint, key: 'command[0]' });
   }
@@ -93,12 +93,12 @@ function metricsOf(options: ExecOptions): MetricDeclaration[] {
 }
 
 class ExecEndpoint implements Endpoint {
-  readonly #crew: Crew;
+  readonly #pool: ExecProcessPool;
   readonly #group: GroupContext<ExecOptions>;
   readonly #context: EndpointContext;
 
-  constructor(crew: Crew, group: GroupContext<ExecOptions>, context: EndpointContext) {
-    this.#crew = crew;
+  constructor(pool: ExecProcessPool, group: GroupContext<ExecOptions>, context: EndpointContext) {
+    this.#pool = pool;
     this.#group = group;
     this.#context = context;
   }
@@ -107,22 +107,22 @@ class ExecEndpoint implements Endpoint {
     const { signal, values, dueMs, stopAtMs, rng } = this.#context;
     const { clock } = this.#group;
     if (signal.aborted) return;
-    const { program, number, over } = this.#crew.place(this.#context);
+    const { program, number, finished } = this.#pool.acquireSlot(this.#context);
     const stopInMs = Math.max(0, stopAtMs - clock.nowMs());
     program.send({ type: 'start', endpoint: number, values, dueAtMs: dueMs, stopAtMs, stopInMs, seed: rng.uint32() });
     let isOver = false;
     const leave = async (): Promise<void> => {
-      const graceMs = signal.reason === 'now' ? NOW_MS : this.#context.graceMs * GRACE_SHARE;
+      const graceMs = signal.reason === 'now' ? IMMEDIATE_STOP_MS : this.#context.graceMs * GRACE_FRACTION;
       program.send({ type: 'stop', endpoint: number, graceMs });
       await clock.until(clock.nowMs() + graceMs);
       if (isOver) return;
       if (signal.reason === 'now')
-        program.breach('killed-with-neighbour', 'another endpoint in the same process failed to stop immediately');
-      else program.breach('simulator-overstayed', `endpoint ${number} had not finished ${Math.round(graceMs)} ms after stop`);
+        program.failProtocol('killed-with-neighbour', 'another endpoint in the same process failed to stop immediately');
+      else program.failProtocol('simulator-overstayed', `endpoint ${number} had not finished ${Math.round(graceMs)} ms after stop`);
     };
     const onAbort = (): void => void leave();
     signal.addEventListener('abort', onAbort, { once: true });
-    await over;
+    await finished;
     isOver = true;
     signal.removeEventListener('abort', onAbort);
   }
@@ -130,16 +130,16 @@ class ExecEndpoint implements Endpoint {
 
 async function prepare(group: GroupContext<ExecOptions>): Promise<EndpointFactory> {
   for (const target of group.options.targets) if (!target.includes('${')) group.admitTarget(target);
-  const crew = createCrew(group);
-  return { create: (context) => new ExecEndpoint(crew, group, context), close: crew.close };
+  const pool = createExecProcessPool(group);
+  return { create: (context) => new ExecEndpoint(pool, group, context), close: pool.close };
 }
 
 export const endpointType: EndpointType<ExecOptions> = {
   type: 'exec',
   summary: 'endpoints implemented by any program that exchanges JSON lines over standard input and output',
-  options: optionsShape,
+  options: optionsSchema,
   check,
-  remarks,
+  warnings,
   targets: ({ targets }) => targets,
   metrics: [],
   metricsOf,

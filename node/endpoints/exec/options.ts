@@ -2,9 +2,9 @@
 // protocol is defined in protocol.ts.
 
 import { z } from 'zod';
-import { durationShape, jsonShape } from '../../plan/option-shapes.ts';
+import { durationSchema, jsonSchema } from '../../plan/option-shapes.ts';
 
-const metricShape = z.strictObject({
+const metricSchema = z.strictObject({
   kind: z.enum(['trend', 'counter', 'rate', 'gauge']),
   unit: z.enum(['ms', 'bytes', 'count', 'percent', 'bps', 'mos']).default('count'),
   help: z.string().max(200).default(''),
@@ -14,22 +14,22 @@ const metricShape = z.strictObject({
     .default([]),
 });
 
-export const optionsShape = z.strictObject({
+export const optionsSchema = z.strictObject({
   command: z
     .array(z.string().min(1))
     .min(1)
     .max(100)
     .describe('Program and arguments, run without a shell. Paths are relative to the scenario folder.'),
   environment: z.record(z.string().regex(/^[A-Za-z_]\w*$/), z.string()).default({}),
-  settings: z.record(z.string(), jsonShape).default({}).describe('Passed to the program unchanged in the `setup` message.'),
+  settings: z.record(z.string(), jsonSchema).default({}).describe('Passed to the program unchanged in the `setup` message.'),
   targets: z.array(z.string().min(1)).min(1).describe('host:port or URLs that the program sends load to.'),
   metrics: z
-    .record(z.string().regex(/^[a-z][a-z0-9_]{1,63}$/, 'expected snake_case'), metricShape)
+    .record(z.string().regex(/^[a-z][a-z0-9_]{1,63}$/, 'expected snake_case'), metricSchema)
     .default({})
     .describe('Metrics that the program reports. A sample of any other metric is a protocol violation.'),
   endpointsPerProcess: z.int().min(1).max(100_000).default(1),
-  startTimeout: durationShape.default(10_000).describe('Maximum time from process start to `ready`.'),
-  heartbeat: durationShape
+  startTimeout: durationSchema.default(10_000).describe('Maximum time from process start to `ready`.'),
+  heartbeat: durationSchema
     .default(10_000)
     .describe('Maximum time without output from a process. A longer silence is a protocol violation.'),
   linesPerSecondMax: z
@@ -52,4 +52,4 @@ export const optionsShape = z.strictObject({
   costMillicores: z.number().positive().max(64_000).default(50).describe('CPU that one active endpoint needs, in millicores.'),
 });
 
-export type ExecOptions = z.output<typeof optionsShape>;
+export type ExecOptions = z.output<typeof optionsSchema>;

@@ -7,24 +7,24 @@ import { createInterface } from 'node:readline';
 import type { Clock } from '../../base/clock.ts';
 import type { Trace } from '../../base/trace.ts';
 import { type ProgramEnd, startProgram as startProcess } from '../../programs/program.ts';
-import { type FromProgram, parseLine, type ToProgram } from './contract.ts';
+import { type FromProgram, parseProgramLine, type ToProgram } from './contract.ts';
 import { createLineSplitter } from './lines.ts';
 import type { ExecOptions } from './options.ts';
 
-export interface Program {
+export interface ExecProcess {
   readonly send: (message: ToProgram) => void;
   /** Kills the whole process group. */
   readonly kill: () => void;
   /** Sends `exit`, closes stdin, and kills the process if it is still running after a short delay. */
-  readonly dismiss: () => void;
+  readonly shutDown: () => void;
   /** Kills the process for a protocol violation. `onEnd` is called only once. */
-  readonly breach: (cause: string, example: string) => void;
-  readonly gone: Promise<void>;
-  readonly isDismissed: () => boolean;
-  readonly lastHeardMs: () => number;
+  readonly failProtocol: (cause: string, example: string) => void;
+  readonly exited: Promise<void>;
+  readonly isShuttingDown: () => boolean;
+  readonly lastOutputMs: () => number;
 }
 
-export interface ProgramInit {
+export interface ExecProcessInit {
   readonly options: ExecOptions;
   readonly clock: Clock;
   readonly scenarioFolder: string;
@@ -37,9 +37,9 @@ export interface ProgramInit {
 }
 
 /** Time allowed for exiting after `exit` was sent and stdin was closed. */
-const DISMISS_MS = 1_000;
+const SHUTDOWN_MS = 1_000;
 
-export function startProgram(init: ProgramInit): Program {
+export function startExecProcess(init: ExecProcessInit): ExecProcess {
   const { command, environment, logBytesMax, lineBytesMax } = init.options;
   const { stdin, stdout, stderr, kill, ended } = startProcess({
     command,
@@ -54,9 +54,9 @@ export function startProgram(init: ProgramInit): Program {
       trace({ kind: 'message', protocol: 'exec', direction: 'received', summary: 'stderr', body }),
     );
   }
-  let lastHeardMs = init.clock.nowMs();
+  let lastOutputMs = init.clock.nowMs();
   let isEnded = false;
-  let isDismissed = false;
+  let isShuttingDown = false;
 
   const end = (cause: string | null, example: string): void => {
     if (isEnded) return;
@@ -64,17 +64,19 @@ export function startProgram(init: ProgramInit): Program {
     if (cause !== null) kill();
     init.onEnd(cause, example);
   };
-  const breach = (cause: string, example: string): void => end(cause, example);
-  const onLine = lineJudge(init, breach, () => {
-    lastHeardMs = init.clock.nowMs();
+  const failProtocol = (cause: string, example: string): void => end(cause, example);
+  const onLine = createLineHandler(init, failProtocol, () => {
+    lastOutputMs = init.clock.nowMs();
     return !isEnded;
   });
-  const splitter = createLineSplitter(lineBytesMax, onLine, () => breach('simulator-garbage', `a line longer than ${lineBytesMax} bytes`));
+  const splitter = createLineSplitter(lineBytesMax, onLine, () =>
+    failProtocol('simulator-garbage', `a line longer than ${lineBytesMax} bytes`),
+  );
   stdout.on('data', (chunk: Buffer) => splitter.push(chunk));
-  const gone = ended.then(({ isStarted, how }: ProgramEnd) => {
-    if (!isStarted) end('simulator-not-started', how);
-    else if (isDismissed) end(null, how);
-    else end('simulator-crashed', `the program exited unexpectedly: ${how}`);
+  const exited = ended.then(({ isStarted, description }: ProgramEnd) => {
+    if (!isStarted) end('simulator-not-started', description);
+    else if (isShuttingDown) end(null, description);
+    else end('simulator-crashed', `the program exited unexpectedly: ${description}`);
   });
   return {
     send(message) {
@@ -84,18 +86,18 @@ export function startProgram(init: ProgramInit): Program {
       stdin.write(`${line}\n`);
     },
     kill,
-    dismiss() {
-      if (isDismissed) return;
-      isDismissed = true;
+    shutDown() {
+      if (isShuttingDown) return;
+      isShuttingDown = true;
       this.send({ type: 'exit' });
       stdin.end();
-      const timer = setTimeout(kill, DISMISS_MS);
-      gone.then(() => clearTimeout(timer));
+      const timer = setTimeout(kill, SHUTDOWN_MS);
+      exited.then(() => clearTimeout(timer));
     },
-    breach,
-    gone,
-    isDismissed: () => isDismissed,
-    lastHeardMs: () => lastHeardMs,
+    failProtocol,
+    exited,
+    isShuttingDown: () => isShuttingDown,
+    lastOutputMs: () => lastOutputMs,
   };
 }
 
@@ -103,27 +105,28 @@ export function startProgram(init: ProgramInit): Program {
  * Returns a handler that checks the rate and syntax of lines. `onActivity` records that the program is alive, and
  * returns whether its output is still accepted.
  */
-function lineJudge(
-  { options, clock, onMessage, trace }: ProgramInit,
-  breach: Program['breach'],
-  heard: () => boolean,
+function createLineHandler(
+  { options, clock, onMessage, trace }: ExecProcessInit,
+  failProtocol: ExecProcess['failProtocol'],
+  onActivity: () => boolean,
 ): (line: string) => void {
   let secondMs = clock.nowMs();
   let lines = 0;
   return (line) => {
-    if (!heard() || line === '') return;
+    if (!onActivity() || line === '') return;
     const nowMs = clock.nowMs();
     if (nowMs - secondMs >= 1000) {
       secondMs = nowMs;
       lines = 0;
     }
     lines++;
-    if (lines > options.linesPerSecondMax) return breach('simulator-flood', `more than ${options.linesPerSecondMax} lines in one second`);
+    if (lines > options.linesPerSecondMax)
+      return failProtocol('simulator-flood', `more than ${options.linesPerSecondMax} lines in one second`);
     trace?.({ kind: 'message', protocol: 'exec', direction: 'received', summary: 'stdout', body: line });
-    const message = parseLine(line);
-    if (typeof message === 'string') breach('simulator-garbage', message);
+    const message = parseProgramLine(line);
+    if (typeof message === 'string') failProtocol('simulator-garbage', message);
     else onMessage(message);
   };
 }
 
-export const logPathOf = (workFolder: string, group: string, number: number): string => join(workFolder, `exec-${group}-${number}.log`);
+export const execLogPath = (workFolder: string, group: string, number: number): string => join(workFolder, `exec-${group}-${number}.log`);

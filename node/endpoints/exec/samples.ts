@@ -3,31 +3,31 @@
 // subtracted when it exits.
 
 import type { MetricKind, Recorder } from '../../report/stats-types.ts';
-import type { Sample } from './contract.ts';
+import type { ExecSample } from './contract.ts';
 import type { ExecOptions } from './options.ts';
 
 export interface SampleSink {
   /** Returns null if the sample was recorded, otherwise a description of the error. */
-  readonly record: (sample: Sample) => string | null;
+  readonly record: (sample: ExecSample) => string | null;
   /** Removes the gauge values of the process after it has exited. */
   readonly close: () => void;
 }
 
-type Record_ = (value: number | boolean) => string | null;
+type RecordValue = (value: number | boolean) => string | null;
 
 /** Maximum distinct series per process. The worker has a separate, larger limit. */
 const SERIES_MAX = 500;
 
 export function createSampleSink(metrics: ExecOptions['metrics'], recorder: Recorder): SampleSink {
-  const known = new Map<string, Record_>();
-  const levels: (() => void)[] = [];
-  const resolve = ({ metric, tags = {} }: Sample): Record_ | string => {
+  const known = new Map<string, RecordValue>();
+  const gaugeResets: (() => void)[] = [];
+  const resolve = ({ metric, tags = {} }: ExecSample): RecordValue | string => {
     const declared = Object.hasOwn(metrics, metric) ? metrics[metric] : undefined;
     if (declared === undefined) return `metric ${metric} is not declared under behavior.metrics`;
     const unknown = Object.keys(tags).find((tag) => !declared.tags.includes(tag));
     if (unknown !== undefined) return `tag ${unknown} of metric ${metric} is not declared`;
     if (known.size >= SERIES_MAX) return `more than ${SERIES_MAX} different series`;
-    return recordOf(declared.kind, metric, tags, recorder, levels);
+    return recordOf(declared.kind, metric, tags, recorder, gaugeResets);
   };
   return {
     record(sample) {
@@ -42,8 +42,8 @@ export function createSampleSink(metrics: ExecOptions['metrics'], recorder: Reco
       return record(sample.value);
     },
     close() {
-      for (const take of levels) take();
-      levels.length = 0;
+      for (const take of gaugeResets) take();
+      gaugeResets.length = 0;
       known.clear();
     },
   };
@@ -54,10 +54,10 @@ function recordOf(
   metric: string,
   tags: Readonly<Record<string, string>>,
   recorder: Recorder,
-  levels: (() => void)[],
-): Record_ {
+  gaugeResets: (() => void)[],
+): RecordValue {
   const numeric =
-    (perform: (value: number) => void): Record_ =>
+    (perform: (value: number) => void): RecordValue =>
     (value) => {
       if (typeof value !== 'number' || !Number.isFinite(value)) return `${metric} needs a number, not ${value}`;
       perform(value);
@@ -84,7 +84,7 @@ function recordOf(
     case 'gauge': {
       const gauge = recorder.gauge(metric, tags);
       let level = 0;
-      levels.push(() => gauge.add(-level));
+      gaugeResets.push(() => gauge.add(-level));
       return numeric((value) => {
         gauge.add(value - level);
         level = value;

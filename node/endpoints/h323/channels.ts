@@ -4,9 +4,9 @@
 // their channels.
 
 import type { MediaPorts } from '../../calls/media-group.ts';
-import { MEDIA_KINDS, type MediaKind, type Streams } from '../../calls/media-options.ts';
-import type { AgreedStream } from '../../calls/streams.ts';
-import type { Channel, LocalMedia, LocalStream } from '../../h323/control/types.ts';
+import { type CallStreamOptions, MEDIA_KINDS, type MediaKind } from '../../calls/media-options.ts';
+import type { NegotiatedStream } from '../../calls/streams.ts';
+import type { H323LocalMedia, LocalStream, LogicalChannel } from '../../h323/control/types.ts';
 import type { MediaPort } from '../../media/engine-types.ts';
 import type { StreamOptions } from '../../media/stream-options.ts';
 import { codecsOf, streamBitsPerSecond } from '../../media/stream-scripts.ts';
@@ -21,39 +21,40 @@ const PROFILE_PACKET_MS = 20;
  */
 const SCORED_AS: Readonly<Record<string, string>> = { G722: 'PCMU', G7221: 'PCMU' };
 
-export interface Offers {
+export interface H323MediaOffers {
   /** Call rate in one direction, excluding content. */
   readonly bitsPerSecond: number;
   /** Returns the local media for the given ports. The object is cached, so that the stack encodes it only once. */
-  readonly at: (ports: MediaPorts) => LocalMedia;
+  readonly forPorts: (ports: MediaPorts) => H323LocalMedia;
   /**
    * Whether the send rate exceeds the peer's limit from its capabilities or from flow control. A limit of 0 is obeyed,
    * and so is never exceeded.
    */
-  readonly isAboveLimit: (channel: Channel) => boolean;
+  readonly isAboveLimit: (channel: LogicalChannel) => boolean;
 }
 
-type Ability = Omit<LocalStream, 'rtp' | 'rtcp'>;
+type StreamCapability = Omit<LocalStream, 'rtp' | 'rtcp'>;
 
 const packetMsOf = ({ media: { audio } }: H323Options): number => (typeof audio === 'object' ? audio.packetTime : PROFILE_PACKET_MS);
 
-const abilityOf = (written: StreamOptions): Ability => ({
-  codecs: written === false ? [] : codecsOf(written).map(({ name }) => name),
-  bitsPerSecond: Math.round(streamBitsPerSecond(written)),
+const capabilityOf = (configured: StreamOptions): StreamCapability => ({
+  codecs: configured === false ? [] : codecsOf(configured).map(({ name }) => name),
+  bitsPerSecond: Math.round(streamBitsPerSecond(configured)),
 });
 
-const streamAt = (ability: Ability, port: MediaPort | null): LocalStream | null => port && { ...ability, rtp: port.rtp, rtcp: port.rtcp };
+const streamAt = (capability: StreamCapability, port: MediaPort | null): LocalStream | null =>
+  port && { ...capability, rtp: port.rtp, rtcp: port.rtcp };
 
-export function createOffers(options: H323Options, streams: Required<Streams>): Offers {
-  const audio = { ...abilityOf(streams.audio), ptimeMs: packetMsOf(options) };
-  const video = abilityOf(streams.video);
-  const content = abilityOf(streams.content);
-  const made = new WeakMap<MediaPorts, LocalMedia>();
+export function createOffers(options: H323Options, streams: Required<CallStreamOptions>): H323MediaOffers {
+  const audio = { ...capabilityOf(streams.audio), ptimeMs: packetMsOf(options) };
+  const video = capabilityOf(streams.video);
+  const content = capabilityOf(streams.content);
+  const made = new WeakMap<MediaPorts, H323LocalMedia>();
   return {
     bitsPerSecond: options.bandwidth ?? Math.ceil((audio.bitsPerSecond + video.bitsPerSecond) / RATE_STEP_BPS) * RATE_STEP_BPS,
     isAboveLimit: ({ kind, bitsPerSecondMax = 0 }) =>
       kind !== 'audio' && bitsPerSecondMax > 0 && bitsPerSecondMax < (kind === 'video' ? video : content).bitsPerSecond,
-    at(ports) {
+    forPorts(ports) {
       const offer = made.get(ports) ?? {
         audio: streamAt(audio, ports.audio),
         video: streamAt(video, ports.video),
@@ -67,15 +68,20 @@ export function createOffers(options: H323Options, streams: Required<Streams>): 
 }
 
 /** Audio (or video, in a call without audio) is expected even if the peer has no channel open for it. Such a peer counts as silent. */
-const isOwed = (kind: MediaKind, { media }: H323Options): boolean => kind === (media.audio === false ? 'video' : 'audio');
+const isRequired = (kind: MediaKind, { media }: H323Options): boolean => kind === (media.audio === false ? 'video' : 'audio');
 
 /** Returns the streams for the open channels. `before` is the previous result. */
-export function agreedOf(channels: readonly Channel[], before: readonly AgreedStream[], options: H323Options): AgreedStream[] {
+export function streamsForChannels(
+  channels: readonly LogicalChannel[],
+  before: readonly NegotiatedStream[],
+  options: H323Options,
+): NegotiatedStream[] {
   return MEDIA_KINDS.flatMap((kind) => {
     const earlier = before.find((stream) => stream.kind === kind);
     const stream = streamOf(kind, channels, earlier, options);
     return (
-      stream ?? (earlier === undefined || kind === 'content' ? [] : { ...earlier, isSending: false, isReceiving: isOwed(kind, options) })
+      stream ??
+      (earlier === undefined || kind === 'content' ? [] : { ...earlier, isSending: false, isReceiving: isRequired(kind, options) })
     );
   });
 }
@@ -83,10 +89,10 @@ export function agreedOf(channels: readonly Channel[], before: readonly AgreedSt
 /** A direction without an open channel keeps its previous parameters, or else mirrors the other direction. */
 function streamOf(
   kind: MediaKind,
-  channels: readonly Channel[],
-  earlier: AgreedStream | undefined,
+  channels: readonly LogicalChannel[],
+  earlier: NegotiatedStream | undefined,
   options: H323Options,
-): AgreedStream | null {
+): NegotiatedStream | null {
   const send = channels.find((each) => each.kind === kind && each.direction === 'send');
   const receive = channels.find((each) => each.kind === kind && each.direction === 'receive');
   const either = send ?? receive;
@@ -104,7 +110,7 @@ function streamOf(
   return {
     kind,
     isSending: send !== undefined && send.bitsPerSecondMax !== 0,
-    isReceiving: receive !== undefined || isOwed(kind, options),
+    isReceiving: receive !== undefined || isRequired(kind, options),
     codec: outgoing.codec,
     sendPayloadType: outgoing.sendPayloadType,
     remote: isInPlace ? earlier.remote : named,

@@ -1,19 +1,22 @@
 // Compiles H.323 options once per group: server addresses, alias templates, the streams of a media profile, and the
 // H.323-specific steps.
 
-import type { Streams } from '../../calls/media-options.ts';
-import { type CallBehavior, compileCalls, type OwnStep } from '../../calls/options.ts';
+import type { CallStreamOptions } from '../../calls/media-options.ts';
+import { type CallBehavior, compileCalls, type ProtocolStep } from '../../calls/options.ts';
 import type { StreamOptions } from '../../media/stream-options.ts';
 import { compileTemplate, type Template } from '../../plan/template.ts';
-import { CALL_PORT, type Place, parsePlace, RAS_PORT } from './dialling.ts';
-import type { H323Line } from './line.ts';
-import { type H323Options, type H323Step, pictureShape } from './options.ts';
+import { CALL_PORT, type H323HostPort, parseH323HostPort, RAS_PORT } from './dialling.ts';
+import type { H323CallAdapter } from './line.ts';
+import { type H323Options, type H323Step, h323VideoSchema } from './options.ts';
 
 /** Parses the server and gatekeeper addresses. Each is null if invalid, and the gatekeeper also if the endpoints do not register. */
-export function placesOf(options: H323Options): { readonly server: Place | null; readonly gatekeeper: Place | null } {
+export function parseServerAddresses(options: H323Options): {
+  readonly server: H323HostPort | null;
+  readonly gatekeeper: H323HostPort | null;
+} {
   const { register } = options;
-  const server = parsePlace(options.server, CALL_PORT);
-  if (register?.gatekeeper !== undefined) return { server, gatekeeper: parsePlace(register.gatekeeper, RAS_PORT) };
+  const server = parseH323HostPort(options.server, CALL_PORT);
+  if (register?.gatekeeper !== undefined) return { server, gatekeeper: parseH323HostPort(register.gatekeeper, RAS_PORT) };
   if (register === undefined || server === null) return { server, gatekeeper: null };
   // The server is also the gatekeeper, so a non-default port is taken as the RAS port.
   const { host, port } = server;
@@ -21,18 +24,18 @@ export function placesOf(options: H323Options): { readonly server: Place | null;
 }
 
 /** In other endpoint types this profile means VP8, which room systems do not support. */
-function picturesOf(written: H323Options['media']['video']): StreamOptions {
-  return written && { ...(written === 'video-150k' ? pictureShape.parse({}) : written), isDecodable: true };
+function videoOptionsOf(written: H323Options['media']['video']): StreamOptions {
+  return written && { ...(written === 'video-150k' ? h323VideoSchema.parse({}) : written), isDecodable: true };
 }
 
-export const streamsOf = ({ media }: H323Options): Required<Streams> => ({
+export const h323StreamsOf = ({ media }: H323Options): Required<CallStreamOptions> => ({
   audio: media.audio,
-  video: picturesOf(media.video),
-  content: picturesOf(media.content),
+  video: videoOptionsOf(media.video),
+  content: videoOptionsOf(media.content),
 });
 
 /** H.245 does not signal SSRCs, so calls between two shared ports could not be distinguished. */
-export const portsOf = ({ media, call }: H323Options): 'shared' | 'own' => media.ports ?? (call === undefined ? 'own' : 'shared');
+export const portModeOf = ({ media, call }: H323Options): 'shared' | 'own' => media.ports ?? (call === undefined ? 'own' : 'shared');
 
 export interface CompiledH323 {
   readonly from: readonly Template[];
@@ -40,11 +43,11 @@ export interface CompiledH323 {
   readonly auth: { readonly user: Template | null; readonly password: Template } | null;
   /** Null if the participants only wait for incoming calls. */
   readonly call: Template | null;
-  readonly behavior: CallBehavior<H323Line>;
+  readonly behavior: CallBehavior<H323CallAdapter>;
 }
 
-function compileOwn(step: H323Step): OwnStep<H323Line> {
-  if ('content' in step) return { think: step.content, turn: (line, isOn, done) => line.present(isOn, done) };
+function compileH323Step(step: H323Step): ProtocolStep<H323CallAdapter> {
+  if ('content' in step) return { think: step.content, toggle: (line, isOn, done) => line.present(isOn, done) };
   return { text: null, perform: (line, _text, done) => line.roundTrip(done) };
 }
 
@@ -57,6 +60,6 @@ export function compileH323(options: H323Options): CompiledH323 {
     displayName: compileTemplate(displayName),
     auth: auth === undefined ? null : { user: templateOf(auth.user), password: compileTemplate(auth.password) },
     call: templateOf(call),
-    behavior: compileCalls(options, call !== undefined, compileOwn),
+    behavior: compileCalls(options, call !== undefined, compileH323Step),
   };
 }

@@ -3,33 +3,33 @@
 
 import { isIP } from 'node:net';
 import { parseAlias } from '../../h323/addresses.ts';
-import type { Address, Alias } from '../../h323/types.ts';
+import type { H323Address, H323Alias } from '../../h323/types.ts';
 import { formatIpv6, parseIpv6 } from '../../media/ip-text.ts';
-import { listedUser } from '../../wire/sip/uri.ts';
+import { toUserPart } from '../../wire/sip/uri.ts';
 
 export const CALL_PORT = 1720;
 export const RAS_PORT = 1719;
 
 const SCHEME = /^h323:(\/\/)?/i;
-const PLACE = /^(?:\[([0-9a-f:.]+)\]|([a-z0-9._-]+))(?::(\d{1,5}))?$/i;
+const HOST_PORT = /^(?:\[([0-9a-f:.]+)\]|([a-z0-9._-]+))(?::(\d{1,5}))?$/i;
 /** HOST##ALIAS, as dialed on room systems and printed in invitations. */
 const HOST_FIRST = /^([^#@]+)##(.+)$/;
 /** Matches text that is meant as an address, even an invalid one. */
-const LIKE_PLACE = /^(\d+(\.\d+){3}|\[.*\]):\d*$/;
+const LOOKS_LIKE_HOST_PORT = /^(\d+(\.\d+){3}|\[.*\]):\d*$/;
 
 /** The host may be a hostname or an IP address. */
-export interface Place {
+export interface H323HostPort {
   readonly host: string;
   readonly port: number;
 }
 
 /** Parses [h323:]HOST[:PORT]. Returns null for anything else. */
-export function parsePlace(text: string, usualPort: number): Place | null {
+export function parseH323HostPort(text: string, defaultPort: number): H323HostPort | null {
   const rest = text.replace(SCHEME, '');
-  const [, literal, name, digits] = PLACE.exec(isIP(rest) === 6 ? `[${rest}]` : rest) ?? [];
+  const [, literal, name, digits] = HOST_PORT.exec(isIP(rest) === 6 ? `[${rest}]` : rest) ?? [];
   // IPv6 is normalized, because targets are compared as text with addresses that peers send in binary.
   const host = literal !== undefined && isIP(literal) === 6 ? formatIpv6(parseIpv6(literal)) : name?.toLowerCase();
-  const port = Number(digits ?? usualPort);
+  const port = Number(digits ?? defaultPort);
   return host === undefined || port < 1 || port > 65_535 ? null : { host, port };
 }
 
@@ -37,33 +37,33 @@ export function parsePlace(text: string, usualPort: number): Place | null {
  * Parses an alias. Phone numbers lose their punctuation, because H.225.0 allows only digits. Returns null if the alias
  * is empty or too long.
  */
-export function aliasOf(text: string): Alias | null {
+export function aliasOf(text: string): H323Alias | null {
   const trimmed = text.trim();
-  return parseAlias(/^\+?(\d+)$/.exec(listedUser(trimmed))?.[1] ?? trimmed);
+  return parseAlias(/^\+?(\d+)$/.exec(toUserPart(trimmed))?.[1] ?? trimmed);
 }
 
 export interface Callee {
-  readonly to: readonly Alias[];
+  readonly to: readonly H323Alias[];
   /** Null if the dial string has no address. */
-  readonly address: Address | null;
+  readonly address: H323Address | null;
 }
 
 /** Parses a dial string. `serverIp` is the resolved address of the server. Returns null if the string is invalid. */
-export function parseCallee(text: string, server: Place, serverIp: string): Callee | null {
+export function parseCallee(text: string, server: H323HostPort, serverIp: string): Callee | null {
   if (/^(sips?|tel):/i.test(text)) return null;
   const written = text.trim().replace(SCHEME, '');
   const [, host = '', room] = HOST_FIRST.exec(written) ?? [];
   const rest = addressIn(host.trim(), server, serverIp) === null ? written : `${room}@${host.trim()}`;
   const at = rest.lastIndexOf('@');
   const address = addressIn(rest.slice(at + 1), server, serverIp);
-  if (address === null && LIKE_PLACE.test(rest.slice(at + 1))) return null;
+  if (address === null && LOOKS_LIKE_HOST_PORT.test(rest.slice(at + 1))) return null;
   if (address !== null && at <= 0) return { to: [], address };
   const alias = aliasOf(address !== null ? rest.slice(0, at) : at < 0 ? rest : text);
   return alias === null ? null : { to: [alias], address };
 }
 
-function addressIn(text: string, server: Place, serverIp: string): Address | null {
-  const place = parsePlace(text, server.port);
-  if (place?.host === server.host) return { host: serverIp, port: place.port };
-  return place === null || isIP(place.host) === 0 ? null : parsePlace(text, CALL_PORT);
+function addressIn(text: string, server: H323HostPort, serverIp: string): H323Address | null {
+  const hostPort = parseH323HostPort(text, server.port);
+  if (hostPort?.host === server.host) return { host: serverIp, port: hostPort.port };
+  return hostPort === null || isIP(hostPort.host) === 0 ? null : parseH323HostPort(text, CALL_PORT);
 }

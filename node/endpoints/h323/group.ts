@@ -2,16 +2,16 @@
 // media, and the server and gatekeeper addresses. They are created before the run and closed after it.
 
 import { hostOf, uriHost } from '../../base/host-port.ts';
-import { addressOf, prepareMedia } from '../../calls/media-group.ts';
-import { countOfStack, createCallSeries, createRequestSeries } from '../../calls/metrics.ts';
-import { Participant } from '../../calls/participant.ts';
+import { prepareMedia, resolveHost } from '../../calls/media-group.ts';
+import { createCallSeries, createRequestSeries, recordStackCount } from '../../calls/metrics.ts';
+import { CallParticipant } from '../../calls/participant.ts';
 import { addressText } from '../../h323/addresses.ts';
 import { createH323Stack } from '../../h323/stack.ts';
-import type { Address, H323Timers } from '../../h323/types.ts';
+import type { H323Address, H323Timers } from '../../h323/types.ts';
 import type { EndpointFactory, GroupContext } from '../endpoint.ts';
 import { createOffers } from './channels.ts';
-import { compileH323, placesOf, portsOf, streamsOf } from './compile.ts';
-import type { Place } from './dialling.ts';
+import { compileH323, h323StreamsOf, parseServerAddresses, portModeOf } from './compile.ts';
+import type { H323HostPort } from './dialling.ts';
 import type { H323Options } from './options.ts';
 import { type H323Group, RoomSystem } from './room-system.ts';
 
@@ -19,9 +19,9 @@ import { type H323Group, RoomSystem } from './room-system.ts';
 function createAddressBook(admitTarget: (url: string) => void) {
   const names = new Map<string, string>();
   return {
-    async resolve(place: Place): Promise<Address> {
+    async resolve(place: H323HostPort): Promise<H323Address> {
       admitTarget(addressText(place));
-      const host = await addressOf(place.host);
+      const host = await resolveHost(place.host);
       names.set(host, place.host);
       return { host, port: place.port };
     },
@@ -33,25 +33,25 @@ function createAddressBook(admitTarget: (url: string) => void) {
 }
 
 function timersOf({ timeouts = {}, answerTimeout }: H323Options): Partial<H323Timers> {
-  const written = Object.entries(timeouts).map(([name, ms]) => [`${name}Ms`, ms]);
+  const configured = Object.entries(timeouts).map(([name, ms]) => [`${name}Ms`, ms]);
   // The stack's timer is longer, so that the participant times out first, with the cause that all calling types use.
-  return { ...Object.fromEntries(written), ringMs: 2 * answerTimeout };
+  return { ...Object.fromEntries(configured), ringMs: 2 * answerTimeout };
 }
 
 /** Prepares a group. The options must have passed check(), so the server address is valid. */
 export async function prepareH323(context: GroupContext<H323Options>): Promise<EndpointFactory> {
   const { options, recorder, clock } = context;
   const compiled = compileH323(options);
-  const streams = streamsOf(options);
-  const places = placesOf(options);
-  const serverPlace = places.server as Place;
+  const streams = h323StreamsOf(options);
+  const addresses = parseServerAddresses(options);
+  const configuredServer = addresses.server as H323HostPort;
   const { resolve, admit } = createAddressBook(context.admitTarget);
-  const server = await resolve(serverPlace);
-  const gatekeeper = places.gatekeeper === null ? null : await resolve(places.gatekeeper);
+  const server = await resolve(configuredServer);
+  const gatekeeper = addresses.gatekeeper === null ? null : await resolve(addresses.gatekeeper);
   const series = { ...createCallSeries(recorder, 'h323'), ...createRequestSeries(recorder, 'h323') };
   const media = await prepareMedia(
     { ...context, admitTarget: admit },
-    { prefix: 'h323', server, isMuxed: false, media: { ...streams, ports: portsOf(options) } },
+    { prefix: 'h323', server, isMuxed: false, media: { ...streams, ports: portModeOf(options) } },
   );
   const stack = createH323Stack({
     clock,
@@ -63,7 +63,7 @@ export async function prepareH323(context: GroupContext<H323Options>): Promise<E
     trace: context.trace,
     timers: timersOf(options),
     admit: (host, port) => admit(addressText({ host, port })),
-    onCount: (kind, count) => countOfStack(series, kind, count),
+    onCount: (kind, count) => recordStackCount(series, kind, count),
   });
   const group: H323Group = {
     ...compiled,
@@ -72,14 +72,14 @@ export async function prepareH323(context: GroupContext<H323Options>): Promise<E
     clock,
     stack,
     media,
-    serverPlace,
+    configuredServer,
     server,
     gatekeeper,
     offers: createOffers(options, streams),
     procedures: { isFastConnect: options.fastConnect, isTunnelling: options.tunnelling, isEarlyH245: options.earlyH245 },
   };
   return {
-    create: (endpoint) => new Participant(group, endpoint, new RoomSystem(group, endpoint)),
+    create: (endpoint) => new CallParticipant(group, endpoint, new RoomSystem(group, endpoint)),
     flush: () => media.engine.flush(),
     async close() {
       await stack.close();

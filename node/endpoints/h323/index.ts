@@ -9,59 +9,59 @@ import { callMetrics, registerMetrics, requestMetrics } from '../../calls/metric
 import { callOnce } from '../../calls/once.ts';
 import { mediaMetrics } from '../../media/metrics.ts';
 import { streamBitsPerSecond } from '../../media/stream-scripts.ts';
-import type { HeldAtPlaces } from '../../plan/held-connections.ts';
-import type { EndpointType, MachineFacts } from '../endpoint.ts';
-import { placesOf, portsOf, streamsOf } from './compile.ts';
+import type { HeldConnectionsByUrl } from '../../plan/held-connections.ts';
+import type { EndpointType, ValidationEnvironment } from '../endpoint.ts';
+import { h323StreamsOf, parseServerAddresses, portModeOf } from './compile.ts';
 import { aliasOf, parseCallee } from './dialling.ts';
-import { type H323Options, optionsShape } from './options.ts';
+import { type H323Options, optionsSchema } from './options.ts';
 
 /** Call rate limits: one B channel, and the highest H.263 bitrate that H.245 can signal. */
 const BANDWIDTH_BPS = { min: 64_000, max: 19_200_000 };
 
 const isLiteral = (text: string | undefined): text is string => text !== undefined && !text.includes('${');
 
-function check(options: H323Options, facts: MachineFacts): Problem[] {
+function check(options: H323Options, facts: ValidationEnvironment): Problem[] {
   const problems: Problem[] = [];
-  const complain = (key: string, message: string, hint: string): void => {
+  const addProblem = (key: string, message: string, hint: string): void => {
     problems.push({ code: 'QUILT_H323_OPTION', message, key, hint });
   };
   const { call, from = [], register, auth, listenPort, bandwidth, media } = options;
-  const { server, gatekeeper } = placesOf(options);
+  const { server, gatekeeper } = parseServerAddresses(options);
   if (server === null)
-    complain(
+    addProblem(
       'server',
       `not an H.323 server: ${options.server}`,
       'use h323:HOST or h323:HOST:PORT, the same for the whole group; put the room under call',
     );
   if (gatekeeper === null && register?.gatekeeper !== undefined)
-    complain(
+    addProblem(
       'register.gatekeeper',
       `invalid gatekeeper address: ${register.gatekeeper}`,
       'use HOST or HOST:PORT, the same for the whole group',
     );
   if (server !== null && isLiteral(call) && parseCallee(call, server, server.host) === null)
-    complain('call', `not an H.323 address: ${call}`, 'use ALIAS, h323:ALIAS@HOST, HOST##ALIAS or h323:HOST');
+    addProblem('call', `not an H.323 address: ${call}`, 'use ALIAS, h323:ALIAS@HOST, HOST##ALIAS or h323:HOST');
   if ([from].flat().some((alias) => isLiteral(alias) && aliasOf(alias) === null))
-    complain('from', 'an alias must have 1 to 256 characters', 'use a number or a name');
+    addProblem('from', 'an alias must have 1 to 256 characters', 'use a number or a name');
   if (auth !== undefined && register === undefined)
-    complain('auth', 'auth applies only to gatekeeper registration', 'add register: {}, or put a meeting PIN under pin');
+    addProblem('auth', 'auth applies only to gatekeeper registration', 'add register: {}, or put a meeting PIN under pin');
   if (call === undefined && register === undefined && listenPort === undefined)
-    complain(
+    addProblem(
       'call',
       'these endpoints neither place calls nor can be called',
       'add call to place calls, or register or listenPort to receive them',
     );
   if (media.content === false && options.do.some((step) => 'content' in step))
-    complain('do', 'the content step needs a content stream', 'add content: video-150k under media');
+    addProblem('do', 'the content step needs a content stream', 'add content: video-150k under media');
   if (bandwidth !== undefined && (bandwidth < BANDWIDTH_BPS.min || bandwidth > BANDWIDTH_BPS.max))
-    complain('bandwidth', `call bandwidth of ${bandwidth} bit/s is out of range`, 'use 64k to 19.2M, such as 768k');
-  return [...problems, ...checkCallMedia(streamsOf(options), facts, 'QUILT_H323_OPTION')];
+    addProblem('bandwidth', `call bandwidth of ${bandwidth} bit/s is out of range`, 'use 64k to 19.2M, such as 768k');
+  return [...problems, ...checkCallMedia(h323StreamsOf(options), facts, 'QUILT_H323_OPTION')];
 }
 
-function remarks(options: H323Options): Problem[] {
+function warnings(options: H323Options): Problem[] {
   const { bandwidth, media } = options;
   if (bandwidth === undefined || (typeof media.video === 'object' && media.video.pcap !== undefined)) return [];
-  const videoBps = streamBitsPerSecond(streamsOf(options).video);
+  const videoBps = streamBitsPerSecond(h323StreamsOf(options).video);
   if (videoBps <= bandwidth) return [];
   const message = `the signaled bandwidth is ${bandwidth} bit/s, but video alone uses ${videoBps} bit/s`;
   return [{ code: 'QUILT_ODD_VALUE', message, key: 'bandwidth', hint: 'media.video.bitrate sets the rate that is sent' }];
@@ -69,7 +69,7 @@ function remarks(options: H323Options): Problem[] {
 
 /** Returns the literal addresses, plus all ports of their hosts, because H.245 and media ports are only known during a call. */
 function targetsOf(options: H323Options): string[] {
-  const { server, gatekeeper } = placesOf(options);
+  const { server, gatekeeper } = parseServerAddresses(options);
   const callee = server !== null && isLiteral(options.call) ? parseCallee(options.call, server, server.host) : null;
   return [server, gatekeeper, callee?.address].flatMap((place) =>
     place ? [`${uriHost(place.host)}:${place.port}`, `${uriHost(place.host)}:*`] : [],
@@ -77,10 +77,10 @@ function targetsOf(options: H323Options): string[] {
 }
 
 /** Every socket counts as an open file, but only a call's sockets connect to the target. */
-function connections(options: H323Options): HeldAtPlaces {
+function connections(options: H323Options): HeldConnectionsByUrl {
   const ofCall = options.tunnelling ? 1 : 2;
   const ofTerminal = options.register !== undefined ? 2 : options.call === undefined ? 1 : 0;
-  const ofMedia = portsOf(options) === 'own' ? 2 * Object.values(streamsOf(options)).filter(Boolean).length : 0;
+  const ofMedia = portModeOf(options) === 'own' ? 2 * Object.values(h323StreamsOf(options)).filter(Boolean).length : 0;
   const url = targetsOf(options)[0] ?? '';
   return { each: ofCall + ofTerminal + ofMedia, areSpread: false, places: [{ url, each: ofCall, areSpread: false }] };
 }
@@ -90,10 +90,10 @@ const calls = callMetrics('h323', { answer: 'its Connect, admission included', r
 export const endpointType: EndpointType<H323Options> = {
   type: 'h323',
   summary: 'H.323 room system: registers and places or answers calls, with quality metrics for audio, video and content',
-  options: optionsShape,
+  options: optionsSchema,
   once: (options, stayMs) => callOnce(options, stayMs, 'h323'),
   check,
-  remarks,
+  warnings,
   connections,
   targets: targetsOf,
   metrics: [
@@ -104,7 +104,7 @@ export const endpointType: EndpointType<H323Options> = {
     ...requestMetrics('h323'),
     ...mediaMetrics('h323'),
   ],
-  costMillicores: (options) => callMillicores(streamsOf(options)),
-  uplinkBps: (options) => callUplinkBps(streamsOf(options)),
+  costMillicores: (options) => callMillicores(h323StreamsOf(options)),
+  uplinkBps: (options) => callUplinkBps(h323StreamsOf(options)),
   prepare: async (context) => (await import('./group.ts')).prepareH323(context),
 };

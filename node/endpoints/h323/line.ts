@@ -3,28 +3,28 @@
 
 import type { MediaGroup } from '../../calls/media-group.ts';
 import type { CallSeries, RequestSeries } from '../../calls/metrics.ts';
-import type { AgreedStream, CallStreams } from '../../calls/streams.ts';
+import type { CallStreams, NegotiatedStream } from '../../calls/streams.ts';
 import type { Call, CallFailure, CallListener, IncomingCall } from '../../calls/types.ts';
 import { addressText } from '../../h323/addresses.ts';
-import type { ControlRequest } from '../../h323/control/types.ts';
+import type { H245Request } from '../../h323/control/types.ts';
 import type {
-  CallEvent,
   H323Call,
-  CallListener as H323CallListener,
+  H323CallEvent,
+  H323EventListener as H323CallListener,
   H323Failure,
-  IncomingCall as IncomingH323Call,
+  H323IncomingCall as IncomingH323Call,
 } from '../../h323/types.ts';
-import { agreedOf, type Offers } from './channels.ts';
+import { type H323MediaOffers, streamsForChannels } from './channels.ts';
 import type { H323Options } from './options.ts';
 
-export interface LineGroup {
+export interface H323CallGroup {
   readonly options: H323Options;
   readonly series: CallSeries & RequestSeries;
   readonly media: MediaGroup;
-  readonly offers: Offers;
+  readonly offers: H323MediaOffers;
 }
 
-export const failureOf = ({ cause, detail, fields, side }: H323Failure): CallFailure => ({
+export const toCallFailure = ({ cause, detail, fields, side }: H323Failure): CallFailure => ({
   cause,
   detail,
   fields,
@@ -38,27 +38,27 @@ export function recordResponse(series: RequestSeries, method: string, responseMs
   if (responseMs !== null) series.requestDuration(method).record(responseMs);
 }
 
-export class H323Line implements Call {
+export class H323CallAdapter implements Call {
   readonly direction: 'out' | 'in';
   readonly media: CallStreams;
-  readonly #group: LineGroup;
+  readonly #group: H323CallGroup;
   readonly #call: H323Call;
   readonly #dueMs: number;
   /** The dialed alias. Failures include it, because a data table may hold thousands of numbers. */
   readonly #called: string | null;
   #listener: CallListener | null = null;
-  #agreed: readonly AgreedStream[] = [];
+  #negotiated: readonly NegotiatedStream[] = [];
   #stage: 'calling' | 'early' | 'connected' | 'open' | 'leaving' = 'calling';
   /** Deadline for a peer that accepted video to open its own video channel. */
   #videoDueMs = Infinity;
   #hasPeerVideo = false;
   #wasAboveLimit = false;
   /** The current step's pending request, and its method tag in metrics. */
-  #awaited: { readonly request: ControlRequest; readonly method: string; readonly done: () => void } | null = null;
+  #pendingRequest: { readonly request: H245Request; readonly method: string; readonly done: () => void } | null = null;
 
   /** `connect` places or accepts the call with the given listener. */
   constructor(
-    group: LineGroup,
+    group: H323CallGroup,
     media: CallStreams,
     dueMs: number,
     called: string | null,
@@ -77,29 +77,29 @@ export class H323Line implements Call {
   }
 
   hold(isHeld: boolean, done: () => void): void {
-    this.#awaited = { request: 'hold', method: isHeld ? 'hold' : 'resume', done };
+    this.#pendingRequest = { request: 'hold', method: isHeld ? 'hold' : 'resume', done };
     this.media.setHeld(isHeld);
     this.#call.setHeld(isHeld);
   }
 
   /** An indication has no response. */
-  key(digit: string, done: () => void): void {
+  sendDigit(digit: string, done: () => void): void {
     this.#call.sendInput(digit.toUpperCase());
     queueMicrotask(done);
   }
 
-  maybeKeyEarly(digits: string): boolean {
+  trySendEarlyDigits(digits: string): boolean {
     this.#call.sendInput(digits.toUpperCase());
     return true;
   }
 
   present(isPresenting: boolean, done: () => void): void {
-    this.#awaited = { request: 'content', method: isPresenting ? 'content' : 'content-end', done };
+    this.#pendingRequest = { request: 'content', method: isPresenting ? 'content' : 'content-end', done };
     this.#call.setContent(isPresenting);
   }
 
   roundTrip(done: () => void): void {
-    this.#awaited = { request: 'round-trip', method: 'round-trip', done };
+    this.#pendingRequest = { request: 'round-trip', method: 'round-trip', done };
     this.#call.roundTrip();
   }
 
@@ -108,24 +108,24 @@ export class H323Line implements Call {
     this.#call.hangUp();
   }
 
-  #onEvent(event: CallEvent, atMs: number): void {
+  #onEvent(event: H323CallEvent, atMs: number): void {
     const listener = this.#listener;
     if (listener === null) return;
     switch (event.kind) {
       case 'proceeding':
-        return listener.underWay();
+        return listener.proceeding();
       case 'alerting':
         return listener.ringing(atMs - this.#dueMs);
       case 'connected':
         if (this.#stage !== 'leaving') this.#stage = 'connected';
         listener.answered(atMs, atMs - this.#dueMs);
-        return this.#startWhatIsOpen(atMs);
+        return this.#startOpenStreams(atMs);
       case 'channels':
         return this.#followChannels(atMs, listener);
       case 'opened':
         for (const kind of event.declined) this.#group.series.unexpected(`${kind}-declined`, 1);
         if (this.#stage === 'connected') this.#stage = 'open';
-        if (this.#agreed.some(({ kind }) => kind === 'video')) this.#videoDueMs = atMs + this.#group.options.media.firstPacketWithin;
+        if (this.#negotiated.some(({ kind }) => kind === 'video')) this.#videoDueMs = atMs + this.#group.options.media.firstPacketWithin;
         return listener.opened(atMs);
       case 'fast-update':
         return this.media.sendKeyframe(event.of);
@@ -134,8 +134,10 @@ export class H323Line implements Call {
       case 'response':
         return this.#onResponse(event, listener);
       case 'failed':
-        if (this.direction === 'in' && event.cause === 'cancelled') return listener.withdrawn();
-        return listener.failed(failureOf(this.#called === null ? event : { ...event, detail: `${event.detail}; called ${this.#called}` }));
+        if (this.direction === 'in' && event.cause === 'cancelled') return listener.canceled();
+        return listener.failed(
+          toCallFailure(this.#called === null ? event : { ...event, detail: `${event.detail}; called ${this.#called}` }),
+        );
       case 'ended':
         if (!this.#hasPeerVideo && atMs >= this.#videoDueMs) this.#group.series.unexpected('video-not-returned', 1);
         return listener.ended(event.by, event.detail);
@@ -150,31 +152,31 @@ export class H323Line implements Call {
       this.#wasAboveLimit = true;
       series.unexpected('rate-above-limit', 1);
     }
-    const agreed = agreedOf(channels, this.#agreed, options);
+    const agreed = streamsForChannels(channels, this.#negotiated, options);
     this.#hasPeerVideo ||= agreed.some(({ kind, isReceiving }) => kind === 'video' && isReceiving);
-    this.#agreed = this.#call.isPaused() ? agreed.map((stream) => ({ ...stream, isReceiving: false })) : agreed;
-    if (this.#agreed.length === 0) return;
-    const refusal = this.#rtcpRefusal() ?? this.media.agree(this.#agreed, atMs);
-    if (refusal !== null)
-      return listener.useless('media-target-refused', `a logical channel points outside the allowed targets: ${refusal}`);
-    this.#startWhatIsOpen(atMs);
+    this.#negotiated = this.#call.isPaused() ? agreed.map((stream) => ({ ...stream, isReceiving: false })) : agreed;
+    if (this.#negotiated.length === 0) return;
+    const rejection = this.#checkRtcpTargets() ?? this.media.applyNegotiated(this.#negotiated, atMs);
+    if (rejection !== null)
+      return listener.unusable('media-target-refused', `a logical channel points outside the allowed targets: ${rejection}`);
+    this.#startOpenStreams(atMs);
     if (this.direction === 'in' || this.#stage !== 'calling') return;
     this.#stage = 'early';
     // Channels opened by the Connect are reported just before it and must not count as early media.
     queueMicrotask(() => {
-      if (this.#stage === 'early') listener.early(atMs, atMs - this.#dueMs);
+      if (this.#stage === 'early') listener.earlyMedia(atMs, atMs - this.#dueMs);
     });
   }
 
   /** Starts audio without waiting for the video channel's response. */
-  #startWhatIsOpen(atMs: number): void {
-    if (this.#stage === 'connected' && this.#agreed.some(({ isSending }) => isSending)) this.media.start(atMs, () => {});
+  #startOpenStreams(atMs: number): void {
+    if (this.#stage === 'connected' && this.#negotiated.some(({ isSending }) => isSending)) this.media.start(atMs, () => {});
   }
 
   /** Checks the RTCP addresses, because reports also go to the sender of a receive-only channel. */
-  #rtcpRefusal(): string | null {
+  #checkRtcpTargets(): string | null {
     try {
-      for (const { remote } of this.#agreed)
+      for (const { remote } of this.#negotiated)
         this.#group.media.admitTarget(addressText({ host: remote.host, port: remote.rtcpPort ?? remote.port }));
       return null;
     } catch (error) {
@@ -182,20 +184,20 @@ export class H323Line implements Call {
     }
   }
 
-  #onResponse({ request, responseMs, refusal }: Extract<CallEvent, { kind: 'response' }>, listener: CallListener): void {
-    const awaited = this.#awaited?.request === request ? this.#awaited : null;
-    recordResponse(this.#group.series, awaited?.method ?? request, refusal === null ? responseMs : null);
+  #onResponse({ request, responseMs, refusal: rejection }: Extract<H323CallEvent, { kind: 'response' }>, listener: CallListener): void {
+    const awaited = this.#pendingRequest?.request === request ? this.#pendingRequest : null;
+    recordResponse(this.#group.series, awaited?.method ?? request, rejection === null ? responseMs : null);
     if (awaited === null) return;
-    this.#awaited = null;
-    if (refusal !== null) listener.refused(`${request}-${refusal}`, `in-call ${awaited.method} request`);
+    this.#pendingRequest = null;
+    if (rejection !== null) listener.requestRejected(`${request}-${rejection}`, `in-call ${awaited.method} request`);
     awaited.done();
   }
 }
 
-export class IncomingH323Line extends H323Line implements IncomingCall {
+export class IncomingH323CallAdapter extends H323CallAdapter implements IncomingCall {
   readonly #incoming: IncomingH323Call;
 
-  constructor(group: LineGroup, media: CallStreams, atMs: number, incoming: IncomingH323Call) {
+  constructor(group: H323CallGroup, media: CallStreams, atMs: number, incoming: IncomingH323Call) {
     super(group, media, atMs, null, (onEvent) => {
       incoming.listen(onEvent);
       return incoming;

@@ -4,37 +4,37 @@
 
 import { z } from 'zod';
 import { callMediaOptions } from '../../calls/media-options.ts';
-import { callOptions, stepsShape, TALK_ON } from '../../calls/options.ts';
-import { audioShapeOf, bitrateShape, videoKeys } from '../../media/stream-options.ts';
-import { durationShape, thinkShape } from '../../plan/option-shapes.ts';
+import { callOptions, DEFAULT_CALL_STEPS, stepsSchema } from '../../calls/options.ts';
+import { audioSchemaOf, bitrateSchema, videoKeys } from '../../media/stream-options.ts';
+import { durationSchema, thinkSchema } from '../../plan/option-shapes.ts';
 
-const contentStep = z.strictObject({ content: thinkShape.describe('Present content (H.239) for this long while talking.') });
+const contentStep = z.strictObject({ content: thinkSchema.describe('Present content (H.239) for this long while talking.') });
 const roundTripStep = z.strictObject({
   roundTrip: z.literal(true).describe('Send an H.245 round-trip delay request and wait for the response.'),
 });
 export type H323Step = z.output<typeof contentStep> | z.output<typeof roundTripStep>;
 
 const videoCodec = z.enum(['H264', 'H263']);
-export const pictureShape = z.strictObject({
+export const h323VideoSchema = z.strictObject({
   codec: videoCodec.default('H264'),
   accept: z.array(videoCodec).max(2).optional().describe('Additional codec to offer.'),
   ...videoKeys,
 });
-const videoShape = z.union([
+const videoSchema = z.union([
   z.literal(false).describe('None.'),
   z.literal('video-150k').describe('H.264, 15 frames/s, 150 kbit/s on the wire.'),
-  pictureShape,
+  h323VideoSchema,
 ]);
 
-const mediaShape = z.strictObject({
+const mediaSchema = z.strictObject({
   ...callMediaOptions,
-  audio: audioShapeOf(['PCMA', 'G722', 'G7221', 'opus']).default('audio-80k'),
+  audio: audioSchemaOf(['PCMA', 'G722', 'G7221', 'opus']).default('audio-80k'),
   ports: callMediaOptions.ports
     .unwrap()
     .optional()
     .describe('One local port per worker (shared) or per endpoint (own). Default: own for callees, shared for callers.'),
-  video: videoShape.default(false),
-  content: videoShape
+  video: videoSchema.default(false),
+  content: videoSchema
     .default(false)
     .describe('H.239 content: the endpoint receives presentations, and the `content` step sends this stream.'),
   dtmf: z
@@ -46,13 +46,13 @@ const mediaShape = z.strictObject({
 /** Maximum length of a gatekeeper identifier and of an H.235 user name. */
 export const IDENTIFIER_LENGTH_MAX = 128;
 const ALIASES_MAX = 8;
-const aliasShape = z.string().min(1);
-const timeoutShape = durationShape.refine((ms) => ms > 0, 'expected more than 0').optional();
+const aliasSchema = z.string().min(1);
+const timeoutSchema = durationSchema.refine((ms) => ms > 0, 'expected more than 0').optional();
 
-export const optionsShape = z.strictObject({
+export const optionsSchema = z.strictObject({
   server: z.string().min(1).describe('h323:HOST[:PORT] of the bridge or gateway, or of the gatekeeper if `register` is set.'),
   from: z
-    .union([aliasShape, z.array(aliasShape).min(1).max(ALIASES_MAX)])
+    .union([aliasSchema, z.array(aliasSchema).min(1).max(ALIASES_MAX)])
     .optional()
     .describe('Local alias or list of aliases, each a number or a name. Default: ${endpoint.id}.'),
   displayName: z.string().optional(),
@@ -68,11 +68,11 @@ export const optionsShape = z.strictObject({
       gatekeeper: z.string().optional().describe('HOST[:PORT] for RAS. Default: the server, with port 1719 instead of 1720.'),
       id: z.string().min(1).max(IDENTIFIER_LENGTH_MAX).optional().describe('Gatekeeper identifier, if one address serves several zones.'),
       discover: z.boolean().default(true).describe('Send a gatekeeper request (GRQ) before registering.'),
-      expires: durationShape.default(600_000),
+      expires: durationSchema.default(600_000),
     })
     .optional()
     .describe('Register first, renew the registration, request admission for each call, and unregister on leaving.'),
-  call: aliasShape
+  call: aliasSchema
     .optional()
     .describe('Destination to call: ALIAS, h323:ALIAS@HOST, HOST##ALIAS or h323:HOST. If omitted, the endpoint waits for calls.'),
   listenPort: z
@@ -82,9 +82,9 @@ export const optionsShape = z.strictObject({
     .optional()
     .describe("Port on which the group's first endpoint accepts calls. Each further endpoint uses the next port."),
   ...callOptions,
-  do: stepsShape(contentStep, roundTripStep).default(TALK_ON),
-  media: mediaShape.prefault({}),
-  bandwidth: bitrateShape
+  do: stepsSchema(contentStep, roundTripStep).default(DEFAULT_CALL_STEPS),
+  media: mediaSchema.prefault({}),
+  bandwidth: bitrateSchema
     .optional()
     .describe('Call rate in one direction, as signaled to the peer and the gatekeeper. Default: the rate of the media.'),
   fastConnect: z.boolean().default(true).describe('Propose logical channels in the Setup (Fast Connect).'),
@@ -92,10 +92,10 @@ export const optionsShape = z.strictObject({
   earlyH245: z.boolean().default(false).describe('Start H.245 before the call is answered.'),
   role: z.enum(['terminal', 'mcu']).default('terminal').describe('An MCU wins the master-slave determination against terminals.'),
   timeouts: z
-    .strictObject({ connect: timeoutShape, setup: timeoutShape, control: timeoutShape, ras: timeoutShape })
+    .strictObject({ connect: timeoutSchema, setup: timeoutSchema, control: timeoutSchema, ras: timeoutSchema })
     .optional()
     .describe('Timeouts for the TCP connection, the first response to a Setup, an H.245 response, and a RAS response.'),
   userAgent: z.string().min(1).max(64).default('quilt-swarm').describe('Product name sent to peers.'),
 });
 
-export type H323Options = z.output<typeof optionsShape>;
+export type H323Options = z.output<typeof optionsSchema>;

@@ -6,16 +6,16 @@ import { join } from 'node:path';
 import type { Problem } from '../../base/errors.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import { createHlsSeries, hlsMetrics } from '../../hls/metrics.ts';
-import { Audience, Watching } from '../../hls/watching.ts';
-import { compileAround } from '../../http/around.ts';
-import { filesOf } from '../../http/bodies.ts';
-import { Caller } from '../../http/caller.ts';
+import { HlsViewerGroup, PlaybackSession } from '../../hls/watching.ts';
+import { compileSetupRequests } from '../../http/around.ts';
+import { requestFilesOf } from '../../http/bodies.ts';
+import { HttpSession } from '../../http/caller.ts';
 import { createCookieJar } from '../../http/cookies.ts';
-import { linkProblems, loadLink, missingFiles } from '../../http/link.ts';
-import { performSteps, type Step } from '../../http/steps.ts';
+import { connectionSettingsProblems, loadConnectionSettings, missingFiles } from '../../http/link.ts';
+import { performRequestSteps, type RequestStep } from '../../http/steps.ts';
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
-import type { Endpoint, EndpointContext, EndpointFactory, EndpointType, GroupContext, MachineFacts } from '../endpoint.ts';
-import { type HlsOptions, optionsShape } from './options.ts';
+import type { Endpoint, EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../endpoint.ts';
+import { type HlsOptions, optionsSchema } from './options.ts';
 
 /** Millicores per viewer of a 1 Mbit/s stream with 2 s segments, measured with tools/bench/hls-density.ts. */
 const MILLICORES = 0.2;
@@ -24,9 +24,11 @@ const CONNECTIONS = 2;
 /** Two requests every two seconds. */
 const UPLINK_BPS = 8 * 800;
 
-function check(options: HlsOptions, facts: MachineFacts): Problem[] {
-  const files = options.before.flatMap((call, index) => filesOf(call).map(({ key, path }) => ({ key: `before[${index}].${key}`, path })));
-  const problems = [...missingFiles(files, facts), ...linkProblems(options, facts)];
+function check(options: HlsOptions, facts: ValidationEnvironment): Problem[] {
+  const files = options.before.flatMap((call, index) =>
+    requestFilesOf(call).map(({ key, path }) => ({ key: `before[${index}].${key}`, path })),
+  );
+  const problems = [...missingFiles(files, facts), ...connectionSettingsProblems(options, facts)];
   if (!options.url.includes('${') && !/^https?:\/\//.test(options.url)) {
     problems.push({ code: 'QUILT_HLS_URL', message: `not an http(s) URL: ${options.url}`, key: 'url' });
   }
@@ -37,21 +39,21 @@ function targetsOf({ url, before, proxy }: HlsOptions): string[] {
   return [...new Set([url, ...before.map((call) => call.url), ...(proxy === undefined ? [] : [proxy])])];
 }
 
-type Steps = readonly Step[];
+type Steps = readonly RequestStep[];
 
 class Viewer implements Endpoint {
-  readonly #audience: Audience;
+  readonly #audience: HlsViewerGroup;
   readonly #before: Steps;
   readonly #context: EndpointContext;
   readonly #cookies = createCookieJar();
-  readonly #caller: Caller;
-  #watching: Watching | null = null;
+  readonly #caller: HttpSession;
+  #watching: PlaybackSession | null = null;
 
-  constructor(audience: Audience, before: Steps, context: EndpointContext) {
+  constructor(audience: HlsViewerGroup, before: Steps, context: EndpointContext) {
     this.#audience = audience;
     this.#before = before;
     this.#context = context;
-    this.#caller = new Caller(audience.transport, context, this.#cookies);
+    this.#caller = new HttpSession(audience.transport, context, this.#cookies);
   }
 
   leave(): void {
@@ -70,11 +72,11 @@ class Viewer implements Endpoint {
     const caller = this.#caller;
     try {
       const { clock } = this.#audience.init;
-      const dueMs = await performSteps(this.#before, { caller, clock, context, dueMs: context.dueMs, place: 'before' });
+      const dueMs = await performRequestSteps(this.#before, { caller, clock, context, dueMs: context.dueMs, phase: 'before' });
       if (dueMs === null && context.leaving === null) context.session?.('lost');
       caller.release();
       if (dueMs === null || context.leaving !== null) return;
-      this.#watching = new Watching(this.#audience, { context, captured: caller.captured, cookies: this.#cookies });
+      this.#watching = new PlaybackSession(this.#audience, { context, captured: caller.captured, cookies: this.#cookies });
       await this.#watching.run(dueMs, joined);
     } finally {
       caller.release();
@@ -92,19 +94,19 @@ async function prepare({
 }: GroupContext<HlsOptions>): Promise<EndpointFactory> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
-  const audience = new Audience({
+  const audience = new HlsViewerGroup({
     options,
     series: createHlsSeries(recorder),
     recorder,
     clock,
     admitTarget,
     trace,
-    link: loadLink(options, readFile),
+    link: loadConnectionSettings(options, readFile),
   });
-  const before = compileAround(options.before, recorder, 'hls_http_req_duration', readFile);
+  const before = compileSetupRequests(options.before, recorder, 'hls_http_req_duration', readFile);
   return {
     create: (context) => new Viewer(audience, before, context),
-    flush: () => audience.count(),
+    flush: () => audience.recordMetrics(),
     close: audience.transport.close,
   };
 }
@@ -112,7 +114,7 @@ async function prepare({
 export const endpointType: EndpointType<HlsOptions> = {
   type: 'hls',
   summary: 'a viewer of a live or on-demand HLS stream: startup time, stalls, quality and distance from the live edge',
-  options: optionsShape,
+  options: optionsSchema,
   check,
   targets: targetsOf,
   metrics: hlsMetrics,

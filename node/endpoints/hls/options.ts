@@ -3,15 +3,15 @@
 
 import { z } from 'zod';
 import { streamFields } from '../../hls/options.ts';
-import { aroundShape } from '../../plan/call-shape.ts';
+import { hookCallSchema } from '../../plan/call-shape.ts';
 
-export const optionsShape = z.strictObject({
+export const optionsSchema = z.strictObject({
   ...streamFields,
   before: z
-    .array(aroundShape)
+    .array(hookCallSchema)
     .max(10)
     .default([])
     .describe('HTTP requests to make before playback, for example to log in or fetch a token. A failed request ends the session.'),
 });
 
-export type HlsOptions = z.output<typeof optionsShape>;
+export type HlsOptions = z.output<typeof optionsSchema>;

@@ -3,45 +3,47 @@
 // to its metric series.
 
 import type { FileReader } from '../../http/bodies.ts';
-import { type CallPlace, compileCall, nameOfCall, wholeUrl } from '../../http/call.ts';
-import type { Step } from '../../http/steps.ts';
-import { BODIES } from '../../plan/call-shape.ts';
+import { absoluteUrl, compileRequest, type RequestDefaults, requestNameOf } from '../../http/call.ts';
+import type { RequestStep } from '../../http/steps.ts';
+import { BODY_KEYS } from '../../plan/call-shape.ts';
 import type { Recorder } from '../../report/stats-types.ts';
-import { createRequestFigures } from './metrics.ts';
-import type { HttpOptions, StepOptions } from './options.ts';
-import { compileProgram, type Program, requestsIn } from './program.ts';
+import { createRequestMetrics } from './metrics.ts';
+import type { HttpOptions, JourneyStepOptions } from './options.ts';
+import { compileJourneyProgram, type JourneyProgram, requestsIn } from './program.ts';
 
-export interface Journeys {
-  readonly before: readonly Step[];
-  readonly program: Program;
-  readonly after: readonly Step[];
+export interface CompiledJourney {
+  readonly before: readonly RequestStep[];
+  readonly program: JourneyProgram;
+  readonly after: readonly RequestStep[];
 }
 
-type Around = NonNullable<HttpOptions['before']>[number];
+type SetupRequestOptions = NonNullable<HttpOptions['before']>[number];
 /** The request lists, in execution order. */
 const LISTS = ['before', 'requests', 'after'] as const;
 
 /** Returns every request with its key in the options and its absolute URL. */
-export function requestsOf(options: HttpOptions): { readonly request: Around | StepOptions; readonly key: string; readonly url: string }[] {
-  const steps = LISTS.flatMap((list): { step: Around | StepOptions; key: string }[] =>
+export function requestsOf(
+  options: HttpOptions,
+): { readonly request: SetupRequestOptions | JourneyStepOptions; readonly key: string; readonly url: string }[] {
+  const steps = LISTS.flatMap((list): { step: SetupRequestOptions | JourneyStepOptions; key: string }[] =>
     list === 'requests'
       ? requestsIn(options.requests, list)
       : (options[list] ?? []).map((step, index) => ({ step, key: `${list}[${index}]` })),
   );
-  return steps.map(({ step, key }) => ({ request: step, key, url: wholeUrl(options.baseUrl, step.url ?? '') }));
+  return steps.map(({ step, key }) => ({ request: step, key, url: absoluteUrl(options.baseUrl, step.url ?? '') }));
 }
 
-const methodOf = (request: Around | StepOptions): string =>
-  request.method ?? (BODIES.some((body) => request[body] !== undefined) ? 'POST' : 'GET');
+const methodOf = (request: SetupRequestOptions | JourneyStepOptions): string =>
+  request.method ?? (BODY_KEYS.some((body) => request[body] !== undefined) ? 'POST' : 'GET');
 
 /** Returns the names of all requests, as used in tables and thresholds. */
-export const namesOfRequests = (options: HttpOptions): readonly string[] =>
+export const requestNames = (options: HttpOptions): readonly string[] =>
   requestsOf(options).flatMap(({ request }) =>
-    request.url === undefined ? [] : [nameOfCall({ ...request, url: request.url }, methodOf(request))],
+    request.url === undefined ? [] : [requestNameOf({ ...request, url: request.url }, methodOf(request))],
   );
 
-export function compileJourneys(options: HttpOptions, recorder: Recorder, readFile: FileReader): Journeys {
-  const around: Omit<CallPlace, 'method' | 'quotesAnswers'> = {
+export function compileJourney(options: HttpOptions, recorder: Recorder, readFile: FileReader): CompiledJourney {
+  const defaults: Omit<RequestDefaults, 'method' | 'keepsBodyStart'> = {
     baseUrl: options.baseUrl,
     headers: options.keepAlive ? options.headers : { ...options.headers, connection: 'close' },
     auth: options.auth,
@@ -50,20 +52,20 @@ export function compileJourneys(options: HttpOptions, recorder: Recorder, readFi
     timeoutMs: options.timeout,
     expect: options.expect,
     redirectsMax: options.redirects,
-    figuresOf: (name, method) => createRequestFigures(recorder, name, method, options.redirects > 0),
+    metricsOf: (name, method) => createRequestMetrics(recorder, name, method, options.redirects > 0),
     recorder,
   };
-  const stepOf = (written: Around, place: typeof around): Step => {
-    const call = compileCall(written, { ...place, method: methodOf(written), quotesAnswers: true });
+  const stepOf = (written: SetupRequestOptions, requestDefaults: typeof defaults): RequestStep => {
+    const call = compileRequest(written, { ...requestDefaults, method: methodOf(written), keepsBodyStart: true });
     return { call, think: written.think, repeat: written.repeat ?? 1 };
   };
   // The `before` requests obtain the bearer token, so they are sent without it.
-  const before = options.auth?.bearer === undefined ? around : { ...around, auth: undefined };
-  const callOf = ({ url = '', ...step }: StepOptions) =>
-    compileCall({ ...step, url }, { ...around, method: step.method, quotesAnswers: false });
+  const before = options.auth?.bearer === undefined ? defaults : { ...defaults, auth: undefined };
+  const callOf = ({ url = '', ...step }: JourneyStepOptions) =>
+    compileRequest({ ...step, url }, { ...defaults, method: step.method, keepsBodyStart: false });
   return {
     before: (options.before ?? []).map((request) => stepOf(request, before)),
-    program: compileProgram(options.requests, callOf, options.think),
-    after: (options.after ?? []).map((request) => stepOf(request, around)),
+    program: compileJourneyProgram(options.requests, callOf, options.think),
+    after: (options.after ?? []).map((request) => stepOf(request, defaults)),
   };
 }

@@ -3,19 +3,19 @@
 // tests.
 
 import { z } from 'zod';
-import { regexShape } from '../../plan/option-shapes.ts';
-import { compileTemplate, type Values } from '../../plan/template.ts';
+import { regexSchema } from '../../plan/option-shapes.ts';
+import { compileTemplate, type TemplateValues } from '../../plan/template.ts';
 
 const COMPARISONS = ['equals', 'contains', 'matches', 'above', 'below', 'exists'] as const;
 
-export const conditionShape = z.union([
+export const conditionSchema = z.union([
   z.string().min(1).describe('True if the text has a value other than empty, false, 0 or null, for example ${captured.next}.'),
   z
     .strictObject({
       value: z.string().min(1).describe('The value to compare, for example ${captured.state}.'),
       equals: z.union([z.string(), z.number(), z.boolean()]).optional(),
       contains: z.string().optional(),
-      matches: regexShape.optional(),
+      matches: regexSchema.optional(),
       above: z.number().optional(),
       below: z.number().optional(),
       exists: z.boolean().optional().describe('Whether all variables in `value` are defined.'),
@@ -25,26 +25,26 @@ export const conditionShape = z.union([
     }),
 ]);
 
-export type ConditionOptions = z.output<typeof conditionShape>;
+export type ConditionOptions = z.output<typeof conditionSchema>;
 
-export interface Condition {
-  readonly says: string;
-  readonly holds: (values: Values, captured: Values) => boolean;
+export interface JourneyCondition {
+  readonly description: string;
+  readonly holds: (values: TemplateValues, captured: TemplateValues) => boolean;
 }
 
-const NOTHING: ReadonlySet<string> = new Set(['', 'false', '0', 'null']);
+const FALSY_VALUES: ReadonlySet<string> = new Set(['', 'false', '0', 'null']);
 
-export function compileCondition(written: ConditionOptions): Condition {
+export function compileCondition(written: ConditionOptions): JourneyCondition {
   if (typeof written === 'string') {
     const text = compileTemplate(written);
-    return { says: written, holds: (values, captured) => !NOTHING.has(text.render(values, captured) ?? '') };
+    return { description: written, holds: (values, captured) => !FALSY_VALUES.has(text.render(values, captured) ?? '') };
   }
   const { value, equals, contains, matches, above, below, exists } = written;
   const text = compileTemplate(value);
   const other = compileTemplate(String(equals ?? contains ?? ''));
   const wanted = contains === undefined ? other : compileTemplate(contains);
   const pattern = matches === undefined ? null : new RegExp(matches);
-  const holds = (values: Values, captured: Values): boolean => {
+  const holds = (values: TemplateValues, captured: TemplateValues): boolean => {
     const found = text.render(values, captured);
     if (exists !== undefined && exists !== (found !== undefined)) return false;
     if (found === undefined) return exists === false;
@@ -56,7 +56,7 @@ export function compileCondition(written: ConditionOptions): Condition {
   };
   const { value: _value, ...comparisons } = written;
   return {
-    says: `${value} ${Object.entries(comparisons)
+    description: `${value} ${Object.entries(comparisons)
       .map((pair) => pair.join(' '))
       .join(' and ')}`,
     holds,

@@ -5,30 +5,30 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Problem } from '../../base/errors.ts';
-import { lookUp, parseJsonPath } from '../../base/json-path.ts';
-import { filesOf } from '../../http/bodies.ts';
-import { type FileFacts, linkProblems, loadLink, missingFiles } from '../../http/link.ts';
-import { createTransport } from '../../http/transport.ts';
+import { getAtJsonPath, parseJsonPath } from '../../base/json-path.ts';
+import { requestFilesOf } from '../../http/bodies.ts';
+import { connectionSettingsProblems, loadConnectionSettings, missingFiles, type ScenarioFileAccess } from '../../http/link.ts';
+import { createHttpTransport } from '../../http/transport.ts';
 import { splitUrl } from '../../http/url.ts';
-import { BODIES } from '../../plan/call-shape.ts';
-import type { Think } from '../../plan/option-shapes.ts';
+import { BODY_KEYS } from '../../plan/call-shape.ts';
+import type { ThinkTime } from '../../plan/option-shapes.ts';
 import type { EndpointFactory, EndpointType, GroupContext } from '../endpoint.ts';
-import { compileJourneys, namesOfRequests, requestsOf } from './compile.ts';
-import { Journey, type JourneyGroup } from './journey.ts';
-import { createSocketFigures, httpMetrics } from './metrics.ts';
+import { compileJourney, requestNames, requestsOf } from './compile.ts';
+import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
+import { createSocketMetrics, httpMetrics } from './metrics.ts';
 import { journeyOnce } from './once.ts';
-import { type HttpOptions, optionsShape, type StepOptions } from './options.ts';
+import { type HttpOptions, type JourneyStepOptions, optionsSchema } from './options.ts';
 import { callsIn } from './program.ts';
 
 /** Millicores per request per second, and for an idle endpoint. Measured with tools/bench/http-rate.ts. */
 const MILLICORES_PER_REQUEST = 0.02;
 const MILLICORES_IDLE = 0.02;
 /** Assumed request rate of an endpoint without think times, which sends as fast as the target responds. */
-const REQUESTS_PER_S_UNBOUND = 100;
+const REQUESTS_PER_S_UNPACED = 100;
 /** Size of the request line, header fields and TCP/IP headers, for the traffic cost estimate. Request bodies are not included. */
 const REQUEST_BITS = 8 * 800;
 
-function check(options: HttpOptions, facts: FileFacts): Problem[] {
+function check(options: HttpOptions, facts: ScenarioFileAccess): Problem[] {
   const requests = requestsOf(options);
   const problems = requests.flatMap(({ request, key, url }): Problem[] => {
     if (url.includes('${') || splitUrl(url) !== undefined) return [];
@@ -40,22 +40,22 @@ function check(options: HttpOptions, facts: FileFacts): Problem[] {
         : 'use the form http://host:port/path';
     return [{ code: 'QUILT_HTTP_URL', message: `not an http(s) URL: ${url}`, hint, key: `${key}.url` }];
   });
-  const files = requests.flatMap(({ request, key }) => filesOf(request).map((file) => ({ ...file, key: `${key}.${file.key}` })));
-  return [...problems, ...missingFiles(files, facts), ...linkProblems(options, facts)];
+  const files = requests.flatMap(({ request, key }) => requestFilesOf(request).map((file) => ({ ...file, key: `${key}.${file.key}` })));
+  return [...problems, ...missingFiles(files, facts), ...connectionSettingsProblems(options, facts)];
 }
 
 /** Warns about a body without a method. In `before` and `after` a body implies POST, but in `requests` the default is always GET. */
-function remarks(options: HttpOptions, written: unknown): Problem[] {
+function warnings(options: HttpOptions, written: unknown): Problem[] {
   return requestsOf(options).flatMap(({ request, key }): Problem[] => {
-    if (request.method !== 'GET' || !BODIES.some((body) => request[body] !== undefined)) return [];
+    if (request.method !== 'GET' || !BODY_KEYS.some((body) => request[body] !== undefined)) return [];
     const path = parseJsonPath(`$.${key}.method`);
-    if (path !== undefined && lookUp(written, path) !== undefined) return [];
+    if (path !== undefined && getAtJsonPath(written, path) !== undefined) return [];
     const hint = 'add method: POST, or method: GET if that is intended';
     return [{ code: 'QUILT_HTTP_METHOD', message: 'has a body but no method, so it is sent as a GET', hint, key }];
   });
 }
 
-function meanMs(think: Think | undefined): number {
+function meanMs(think: ThinkTime | undefined): number {
   if (think === undefined) return 0;
   switch (think.distribution) {
     case 'fixed':
@@ -76,12 +76,12 @@ interface Work {
  * Estimates the requests and think time of one pass through the steps. A condition counts as its longer branch, and a
  * choice as its weighted mean.
  */
-function workOf(steps: readonly StepOptions[], think: Think | undefined): Work {
+function workOf(steps: readonly JourneyStepOptions[], think: ThinkTime | undefined): Work {
   const add = (one: Work, other: Work, factor = 1): Work => ({
     requests: one.requests + other.requests * factor,
     thinkMs: one.thinkMs + other.thinkMs * factor,
   });
-  let whole: Work = { requests: 0, thinkMs: 0 };
+  let total: Work = { requests: 0, thinkMs: 0 };
   for (const step of steps) {
     const thinkMs = meanMs(step.think ?? (step.url === undefined ? undefined : think));
     let round: Work = { requests: step.url === undefined ? 0 : 1, thinkMs };
@@ -92,15 +92,15 @@ function workOf(steps: readonly StepOptions[], think: Think | undefined): Work {
     );
     const weights = (step.choose ?? []).reduce((sum, { weight }) => sum + weight, 0);
     for (const { weight, requests } of step.choose ?? []) round = add(round, workOf(requests, think), weight / weights);
-    whole = add(whole, round, step.repeat);
+    total = add(total, round, step.repeat);
   }
-  return whole;
+  return total;
 }
 
 function requestsPerSecond(options: HttpOptions): number {
   const { requests, thinkMs } = workOf(options.requests, options.think);
   const periodMs = Math.max(thinkMs, options.every ?? 0);
-  return periodMs === 0 ? REQUESTS_PER_S_UNBOUND : Math.min(REQUESTS_PER_S_UNBOUND, (requests * 1000) / periodMs);
+  return periodMs === 0 ? REQUESTS_PER_S_UNPACED : Math.min(REQUESTS_PER_S_UNPACED, (requests * 1000) / periodMs);
 }
 
 const costMillicores = (options: HttpOptions): number => MILLICORES_IDLE + requestsPerSecond(options) * MILLICORES_PER_REQUEST;
@@ -114,14 +114,14 @@ async function prepare({
   trace,
 }: GroupContext<HttpOptions>): Promise<EndpointFactory> {
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
-  const journeys = compileJourneys(options, recorder, readFile);
+  const journeys = compileJourney(options, recorder, readFile);
   const calls = [...journeys.before, ...journeys.after].map(({ call }) => call);
-  for (const { place } of [...calls, ...callsIn(journeys.program)]) if (place !== undefined) admitTarget(place.origin);
+  for (const { parsedUrl } of [...calls, ...callsIn(journeys.program)]) if (parsedUrl !== undefined) admitTarget(parsedUrl.origin);
   if (options.proxy !== undefined) admitTarget(options.proxy);
   const { connections, connectionsMax, keepAlive, timeout: timeoutMs } = options;
-  const figures = createSocketFigures(recorder);
-  const link = loadLink(options, readFile);
-  const transport = createTransport({ clock, admitTarget, connections, connectionsMax, keepAlive, link, timeoutMs, figures, trace });
+  const figures = createSocketMetrics(recorder);
+  const link = loadConnectionSettings(options, readFile);
+  const transport = createHttpTransport({ clock, admitTarget, connections, connectionsMax, keepAlive, link, timeoutMs, figures, trace });
   const group: JourneyGroup = {
     options,
     journeys,
@@ -141,7 +141,7 @@ async function prepare({
     overdueBefore = count;
   };
   return {
-    create: (context) => new Journey(group, context),
+    create: (context) => new JourneyEndpoint(group, context),
     flush() {
       transport.countBytes();
       countOverdue();
@@ -153,14 +153,14 @@ async function prepare({
 export const endpointType: EndpointType<HttpOptions> = {
   type: 'http',
   summary: 'a user journey of HTTP requests with checks, captures and think times',
-  options: optionsShape,
+  options: optionsSchema,
   check,
-  remarks,
+  warnings,
   targets: (options) => [
     ...new Set([...requestsOf(options).map(({ url }) => url), ...(options.proxy === undefined ? [] : [options.proxy])]),
   ],
   metrics: httpMetrics,
-  tagValues: (options) => ({ name: namesOfRequests(options) }),
+  tagValues: (options) => ({ name: requestNames(options) }),
   costMillicores,
   uplinkBps: (options) => requestsPerSecond(options) * REQUEST_BITS,
   connections: ({ connections }) => ({ each: connections === 'per-endpoint' ? 1 : 0, areSpread: false }),

@@ -4,26 +4,26 @@
 // thousands of endpoints in a worker share their methods.
 
 import { exponentialBackoffMs } from '../../base/retry.ts';
-import { Caller } from '../../http/caller.ts';
+import { HttpSession } from '../../http/caller.ts';
 import { createCookieJar } from '../../http/cookies.ts';
-import { performSteps } from '../../http/steps.ts';
-import type { Transport } from '../../http/transport.ts';
-import { drawThinkMs, type Think } from '../../plan/option-shapes.ts';
+import { performRequestSteps } from '../../http/steps.ts';
+import type { HttpTransport } from '../../http/transport.ts';
+import { drawThinkMs, type ThinkTime } from '../../plan/option-shapes.ts';
 import type { Recorder } from '../../report/stats-types.ts';
 import type { Endpoint, EndpointContext } from '../endpoint.ts';
-import type { Journeys } from './compile.ts';
+import type { CompiledJourney } from './compile.ts';
 import type { HttpOptions } from './options.ts';
-import { type Instruction, Walk } from './program.ts';
+import { JourneyCursor, type JourneyInstruction } from './program.ts';
 
 /** State shared by the endpoints of a group. */
 export interface JourneyGroup {
   readonly options: HttpOptions;
-  readonly journeys: Journeys;
-  readonly transport: Transport;
+  readonly journeys: CompiledJourney;
+  readonly transport: HttpTransport;
   readonly iterations: ReturnType<Recorder['counter']>;
   readonly iterationDuration: ReturnType<Recorder['trend']>;
   /** The HTTP sessions of the active endpoints. */
-  readonly callers: Set<Caller>;
+  readonly callers: Set<HttpSession>;
 }
 
 /** Minimum pause after a failure, so that a journey that cannot send does not block the event loop. */
@@ -31,20 +31,20 @@ const RETRY_PAUSE_MS_MIN = 5;
 /** Upper limit of the exponential backoff between login attempts. */
 const LOGIN_PAUSE_MS_MAX = 60_000;
 /** Fraction of the grace period available to requests. The rest is for cleanup. */
-const LEAVE_SHARE = 0.8;
+const GRACE_FRACTION = 0.8;
 /** A loop that makes no request yields to the event loop after this many instructions. */
-const TURNS_MAX = 1000;
+const INSTRUCTIONS_PER_YIELD = 1000;
 /** An iteration counts as unsent only if it is at least this late, because the generator itself can lag slightly. */
 const UNSENT_MS_MIN = 500;
 /** Fraction of the grace period available to a request in flight when `after` requests must follow it. */
-const LEAVE_SHARE_BEFORE_AFTER = 0.4;
+const GRACE_FRACTION_WITH_AFTER = 0.4;
 
-export class Journey implements Endpoint {
+export class JourneyEndpoint implements Endpoint {
   readonly #group: JourneyGroup;
   readonly #context: EndpointContext;
-  readonly #caller: Caller;
+  readonly #caller: HttpSession;
   #dueMs: number;
-  readonly #walk = new Walk();
+  readonly #cursor = new JourneyCursor();
   #isJoined = false;
   /** Time at which the endpoint was asked to leave. */
   #leaveMs = Number.NaN;
@@ -52,7 +52,7 @@ export class Journey implements Endpoint {
   constructor(group: JourneyGroup, context: EndpointContext) {
     this.#group = group;
     this.#context = context;
-    this.#caller = new Caller(group.transport, context, group.options.cookies ? createCookieJar() : null);
+    this.#caller = new HttpSession(group.transport, context, group.options.cookies ? createCookieJar() : null);
     this.#dueMs = context.dueMs;
   }
 
@@ -63,7 +63,7 @@ export class Journey implements Endpoint {
   handleEvent(): void {
     const { signal, graceMs } = this.#context;
     this.#leaveMs = this.#group.transport.clock.nowMs();
-    const share = this.#group.journeys.after.length === 0 ? LEAVE_SHARE : LEAVE_SHARE_BEFORE_AFTER;
+    const share = this.#group.journeys.after.length === 0 ? GRACE_FRACTION : GRACE_FRACTION_WITH_AFTER;
     this.#caller.leaveBy(signal.reason === 'now' ? this.#leaveMs : this.#leaveMs + graceMs * share);
   }
 
@@ -77,9 +77,9 @@ export class Journey implements Endpoint {
     this.#group.callers.add(this.#caller);
     try {
       this.#dueMs = dueMs + this.#thinkMs(this.#group.options.start);
-      if (!(await this.#enter())) return;
-      await this.#stay();
-      if (signal.reason !== 'now') await this.#signOff();
+      if (!(await this.#runBefore())) return;
+      await this.#runIterations();
+      if (signal.reason !== 'now') await this.#runAfter();
     } finally {
       signal.removeEventListener('abort', this);
       this.#group.callers.delete(this.#caller);
@@ -88,29 +88,35 @@ export class Journey implements Endpoint {
   }
 
   /** Performs the `before` requests, restarting from the first after a failure. Returns false if the endpoint never joined. */
-  async #enter(): Promise<boolean> {
+  async #runBefore(): Promise<boolean> {
     const { journeys, transport, options } = this.#group;
     if (journeys.before.length === 0) return true;
     const { clock } = transport;
     const context = this.#context;
     const { signal } = context;
     for (let failures = 0; ; failures++) {
-      const nextMs = await performSteps(journeys.before, { caller: this.#caller, clock, context, dueMs: this.#dueMs, place: 'before' });
+      const nextMs = await performRequestSteps(journeys.before, {
+        caller: this.#caller,
+        clock,
+        context,
+        dueMs: this.#dueMs,
+        phase: 'before',
+      });
       if (nextMs !== null) {
-        this.#caller.settle();
+        this.#caller.persistState();
         this.#join();
         this.#dueMs = nextMs;
         return true;
       }
       if (options.onFailure === 'leave' || failures + 1 === options.beforeAttemptsMax || signal.aborted) return false;
       const pauseMs = exponentialBackoffMs(Math.max(RETRY_PAUSE_MS_MIN, options.retryPause), failures, LOGIN_PAUSE_MS_MAX);
-      this.#dueMs = Math.max(clock.nowMs(), this.#caller.overMs) + pauseMs;
-      this.#caller.forget();
+      this.#dueMs = Math.max(clock.nowMs(), this.#caller.lastEndMs) + pauseMs;
+      this.#caller.resetIteration();
       if ((await clock.until(this.#dueMs, signal)) === 'aborted') return false;
     }
   }
 
-  async #stay(): Promise<void> {
+  async #runIterations(): Promise<void> {
     const { options, iterations, iterationDuration } = this.#group;
     const { signal } = this.#context;
     const firstDueMs = this.#dueMs;
@@ -127,35 +133,35 @@ export class Journey implements Endpoint {
       if (end === 'broken off') continue;
       iterations.add(1);
       const isFollowed = options.every === undefined && index + 1 < timesMax;
-      iterationDuration.record((await this.#endOfJourney(isFollowed)) - beganMs);
+      iterationDuration.record((await this.#iterationEndMs(isFollowed)) - beganMs);
     }
     if (options.every !== undefined && signal.aborted)
-      this.#tellUnsent(firstDueMs + index * options.every, options.every, timesMax - index);
+      this.#recordUnsent(firstDueMs + index * options.every, options.every, timesMax - index);
   }
 
   /**
    * Returns the end time of the iteration. The think time after its last request is included only if another iteration
    * waits for it, and only until the endpoint is asked to leave.
    */
-  async #endOfJourney(isFollowed: boolean): Promise<number> {
+  async #iterationEndMs(isFollowed: boolean): Promise<number> {
     const { clock } = this.#group.transport;
-    const { overMs } = this.#caller;
-    if (this.#dueMs <= overMs) return overMs;
+    const { lastEndMs } = this.#caller;
+    if (this.#dueMs <= lastEndMs) return lastEndMs;
     if (isFollowed) await clock.until(this.#dueMs, this.#context.signal);
-    return Math.max(overMs, Math.min(this.#dueMs, clock.nowMs()));
+    return Math.max(lastEndMs, Math.min(this.#dueMs, clock.nowMs()));
   }
 
   /**
    * Records scheduled iterations that were never sent because the target was slower than the schedule. Their waiting
    * time counts as latency, which avoids coordinated omission. The first of them was due at `fromMs`.
    */
-  #tellUnsent(fromMs: number, everyMs: number, countMax: number): void {
+  #recordUnsent(fromMs: number, everyMs: number, countMax: number): void {
     const lateMs = this.#leaveMs - fromMs;
     const count = Math.min(countMax, Math.floor((lateMs - UNSENT_MS_MIN) / everyMs) + 1);
     const first = this.#group.journeys.program.find((instruction) => instruction.op === 'call');
     if (count < 1 || first?.op !== 'call') return;
     const { call } = first;
-    call.figures?.unsent?.(count, lateMs, lateMs - (count - 1) * everyMs);
+    call.metrics?.unsent?.(count, lateMs, lateMs - (count - 1) * everyMs);
     const example = `${call.name}: ${count} scheduled requests were not sent because earlier ones took longer than ${everyMs} ms`;
     this.#context.fail('never-sent', example, { request: call.name });
   }
@@ -166,23 +172,24 @@ export class Journey implements Endpoint {
     const { program } = journeys;
     const { clock } = transport;
     const { signal, values, rng } = this.#context;
-    this.#caller.forget();
+    this.#caller.resetIteration();
     let isIdle = true;
     /** Counts control-flow instructions, in order to yield to the event loop periodically. */
-    let turns = 0;
+    let instructionCount = 0;
     for (let at = 0; at < program.length; ) {
-      const instruction = program[at] as Instruction;
+      const instruction = program[at] as JourneyInstruction;
       if (instruction.op !== 'call') {
-        if (++turns % TURNS_MAX === 0 && (await clock.until(clock.nowMs() + 1, signal)) === 'aborted') return 'over';
+        if (++instructionCount % INSTRUCTIONS_PER_YIELD === 0 && (await clock.until(clock.nowMs() + 1, signal)) === 'aborted')
+          return 'over';
         if (instruction.op === 'think') {
           this.#dueMs = Math.max(this.#dueMs, clock.nowMs()) + this.#thinkMs(instruction.think);
           if ((await clock.until(this.#dueMs, signal)) === 'aborted') return 'over';
           at++;
           continue;
         }
-        at = this.#walk.follow(instruction, at, values, this.#caller.captured, rng.float);
-        if (this.#walk.unmet === null) continue;
-        this.#context.fail('until-unmet', `the loop ended without meeting its condition: ${this.#walk.unmet.says}`);
+        at = this.#cursor.follow(instruction, at, values, this.#caller.captured, rng.float);
+        if (this.#cursor.unmet === null) continue;
+        this.#context.fail('until-unmet', `the loop ended without meeting its condition: ${this.#cursor.unmet.description}`);
         if (options.onFailure === 'continue') continue;
         return options.onFailure === 'leave' ? 'over' : 'broken off';
       }
@@ -191,7 +198,7 @@ export class Journey implements Endpoint {
       at++;
       for (let round = 0; round < repeat; round++) {
         // Skip reading the clock if the request was already due when the previous one ended.
-        const isDue = this.#dueMs <= this.#caller.overMs || this.#dueMs <= clock.nowMs();
+        const isDue = this.#dueMs <= this.#caller.lastEndMs || this.#dueMs <= clock.nowMs();
         if (!isDue && (await clock.until(this.#dueMs, signal)) === 'aborted') return 'over';
         if (signal.aborted) return 'over';
         const outcome = await this.#caller.perform(call, this.#dueMs);
@@ -199,7 +206,7 @@ export class Journey implements Endpoint {
         if (outcome === 'ok') this.#join();
         // Without this pause, a journey with no think times would flood an unreachable target.
         const pauseMs = outcome === 'no-answer' ? Math.max(RETRY_PAUSE_MS_MIN, options.retryPause) : 0;
-        this.#dueMs = this.#caller.overMs + Math.max(pauseMs, this.#thinkMs(think));
+        this.#dueMs = this.#caller.lastEndMs + Math.max(pauseMs, this.#thinkMs(think));
         if (outcome === 'ok' || options.onFailure === 'continue') continue;
         return options.onFailure === 'leave' ? 'over' : 'broken off';
       }
@@ -210,13 +217,13 @@ export class Journey implements Endpoint {
   }
 
   /** Performs the `after` requests, within the remaining grace period if the endpoint was asked to leave. */
-  async #signOff(): Promise<void> {
+  async #runAfter(): Promise<void> {
     const { journeys, transport } = this.#group;
     if (journeys.after.length === 0) return;
     const context = this.#context;
     const { clock } = transport;
-    if (context.signal.aborted) this.#caller.leaveBy(this.#leaveMs + context.graceMs * LEAVE_SHARE);
-    await performSteps(journeys.after, { caller: this.#caller, clock, context, dueMs: clock.nowMs(), place: 'after' });
+    if (context.signal.aborted) this.#caller.leaveBy(this.#leaveMs + context.graceMs * GRACE_FRACTION);
+    await performRequestSteps(journeys.after, { caller: this.#caller, clock, context, dueMs: clock.nowMs(), phase: 'after' });
   }
 
   #join(): void {
@@ -225,7 +232,7 @@ export class Journey implements Endpoint {
     this.#context.joined();
   }
 
-  #thinkMs(think: Think | undefined): number {
+  #thinkMs(think: ThinkTime | undefined): number {
     return think === undefined ? 0 : drawThinkMs(think, this.#context.rng.float);
   }
 }

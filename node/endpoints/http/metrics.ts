@@ -3,16 +3,16 @@
 // http_req_service is measured from sending and corresponds to k6's http_req_duration. The duration is tagged by name,
 // method and status, and its phases only by name.
 
-import type { CallFigures } from '../../http/call.ts';
-import { redirected } from '../../http/redirect.ts';
-import type { SocketFigures } from '../../http/sockets.ts';
-import type { HttpAnswer, Place } from '../../http/types.ts';
+import type { RequestMetrics } from '../../http/call.ts';
+import { redirectedRequest } from '../../http/redirect.ts';
+import type { SocketMetrics } from '../../http/sockets.ts';
+import type { HttpResponse, SplitUrl } from '../../http/types.ts';
 import { isLoginPage, REDIRECTED } from '../../report/redirect-remarks.ts';
 import type { MetricDeclaration, Recorder } from '../../report/stats-types.ts';
 
-const PLACE_LENGTH_MAX = 120;
+const DESTINATION_LENGTH_MAX = 120;
 /** Maximum distinct redirect destinations recorded per request. */
-const PLACES_MAX = 5;
+const DESTINATIONS_MAX = 5;
 /** Maximum latency samples for unsent requests per endpoint. Additional ones are only counted. */
 const UNSENT_SAMPLES_MAX = 10_000;
 
@@ -98,22 +98,22 @@ interface StatusSeries {
 }
 
 /** Returns the URL that a redirect led to, or would lead to if redirects are not followed. Returns null if there was no redirect. */
-function ledTo(answer: HttpAnswer, followsRedirects: boolean): string | null {
-  const { status, redirects, request } = answer;
+function redirectDestination(response: HttpResponse, followsRedirects: boolean): string | null {
+  const { status, redirects, request } = response;
   const isRedirect = status >= 300 && status < 400;
-  if (followsRedirects) return redirects === 0 || isRedirect ? null : placeText(request);
-  const place = isRedirect ? redirected(request, answer) : undefined;
+  if (followsRedirects) return redirects === 0 || isRedirect ? null : formatDestination(request);
+  const url = isRedirect ? redirectedRequest(request, response) : undefined;
   // A redirect that was not followed is only of interest if it leads to a login page.
-  return place !== undefined && isLoginPage(place.path) ? placeText(place) : null;
+  return url !== undefined && isLoginPage(url.path) ? formatDestination(url) : null;
 }
 
-const placeText = ({ origin, path }: Place): string => `${origin}${path.replace(/\?.*$/s, '')}`.slice(0, PLACE_LENGTH_MAX);
+const formatDestination = ({ origin, path }: SplitUrl): string => `${origin}${path.replace(/\?.*$/s, '')}`.slice(0, DESTINATION_LENGTH_MAX);
 
 /**
  * Creates the metric recorders for one request of the scenario. Each series is resolved once, and those of a status
  * when the status first occurs.
  */
-export function createRequestFigures(recorder: Recorder, name: string, method: string, followsRedirects: boolean): CallFigures {
+export function createRequestMetrics(recorder: Recorder, name: string, method: string, followsRedirects: boolean): RequestMetrics {
   const service = recorder.trend('http_req_service', { name });
   const waiting = recorder.trend('http_req_waiting', { name });
   const blocked = recorder.trend('http_req_blocked', { name });
@@ -129,20 +129,20 @@ export function createRequestFigures(recorder: Recorder, name: string, method: s
     }
     return found;
   };
-  const places = new Map<string, ReturnType<Recorder['counter']>>();
-  const countPlace = (to: string): void => {
-    let found = places.get(to);
-    if (found === undefined && places.size < PLACES_MAX) {
+  const destinations = new Map<string, ReturnType<Recorder['counter']>>();
+  const countDestination = (to: string): void => {
+    let found = destinations.get(to);
+    if (found === undefined && destinations.size < DESTINATIONS_MAX) {
       found = recorder.counter(REDIRECTED, { name, to });
-      places.set(to, found);
+      destinations.set(to, found);
     }
     found?.add(1);
   };
   return {
-    add(answer, isExpected) {
-      const { ended, status, dueMs, dispatchedMs, sentMs, firstByteMs, endMs } = answer;
-      const to = ended === 'answered' ? ledTo(answer, followsRedirects) : null;
-      if (to !== null) countPlace(to);
+    add(response, isExpected) {
+      const { ended, status, dueMs, dispatchedMs, sentMs, firstByteMs, endMs } = response;
+      const to = ended === 'answered' ? redirectDestination(response, followsRedirects) : null;
+      if (to !== null) countDestination(to);
       if (ended === 'interrupted') interrupted.add(1);
       if (ended === 'interrupted' && isExpected === true) return;
       // Status 0 means no response, as in k6.
@@ -167,7 +167,7 @@ export function createRequestFigures(recorder: Recorder, name: string, method: s
   };
 }
 
-export const createSocketFigures = (recorder: Recorder): SocketFigures => ({
+export const createSocketMetrics = (recorder: Recorder): SocketMetrics => ({
   bytesSent: recorder.counter('data_sent'),
   bytesReceived: recorder.counter('data_received'),
   connecting: recorder.trend('http_req_connecting'),

@@ -1,15 +1,15 @@
 // Adapts a journey for `run --once`: one iteration without think times, and one attempt to log in.
 
-import type { Think } from '../../plan/option-shapes.ts';
+import type { ThinkTime } from '../../plan/option-shapes.ts';
 import { shortWait, withoutThinkTimes } from '../../plan/short-waits.ts';
 import type { OncePlan } from '../endpoint.ts';
-import type { HttpOptions, StepOptions } from './options.ts';
+import type { HttpOptions, JourneyStepOptions } from './options.ts';
 
 /** Ends an `until` loop that has no `repeat` and whose condition never holds. */
 const UNTIL_ROUNDS_MAX = 100;
 
 /** An `until` loop keeps its think times, because polling faster would use up its rounds before the target is ready. */
-function stepsOnce(steps: readonly StepOptions[], defaultThink: Think | undefined, isInLoop: boolean): HttpOptions['requests'] {
+function stepsOnce(steps: readonly JourneyStepOptions[], defaultThink: ThinkTime | undefined, isInLoop: boolean): HttpOptions['requests'] {
   return steps.map((step) => {
     const isPolling = isInLoop || step.until !== undefined;
     const isRequest = step.url !== undefined;

@@ -3,9 +3,9 @@
 // nested to any depth.
 
 import { z } from 'zod';
-import { authShape, BODIES, callFields, judgeCall, linkFields, methodShape, stepFields } from '../../plan/call-shape.ts';
-import { durationShape, headersShape, statusesShape, thinkShape } from '../../plan/option-shapes.ts';
-import { conditionShape } from './condition.ts';
+import { authSchema, BODY_KEYS, callFields, linkFields, methodSchema, stepFields, validateCall } from '../../plan/call-shape.ts';
+import { durationSchema, headersSchema, statusesSchema, thinkSchema } from '../../plan/option-shapes.ts';
+import { conditionSchema } from './condition.ts';
 
 /** A limit for readability. The generator could handle more. */
 const REQUESTS_MAX = 200;
@@ -16,62 +16,62 @@ const requestFields = {
   ...callFields,
   ...stepFields,
   url: url.optional(),
-  method: methodShape.default('GET'),
+  method: methodSchema.default('GET'),
   checks: callFields.checks.default([]),
   repeat: stepFields.repeat.default(1),
-  if: conditionShape.optional().describe('Runs the step only if this condition is true: ${captured.next}, or {value: ..., equals: ...}.'),
-  until: conditionShape
+  if: conditionSchema.optional().describe('Runs the step only if this condition is true: ${captured.next}, or {value: ..., equals: ...}.'),
+  until: conditionSchema
     .optional()
     .describe('Repeats the step until this condition is true, at most `repeat` times (by default, until the endpoint leaves).'),
 };
 
 /** A request, a block of nested steps, or a weighted choice. */
-export interface StepOptions extends z.output<z.ZodObject<typeof requestFields>> {
-  readonly requests?: readonly StepOptions[] | undefined;
-  readonly else?: readonly StepOptions[] | undefined;
-  readonly choose?: readonly { readonly weight: number; readonly requests: readonly StepOptions[] }[] | undefined;
+export interface JourneyStepOptions extends z.output<z.ZodObject<typeof requestFields>> {
+  readonly requests?: readonly JourneyStepOptions[] | undefined;
+  readonly else?: readonly JourneyStepOptions[] | undefined;
+  readonly choose?: readonly { readonly weight: number; readonly requests: readonly JourneyStepOptions[] }[] | undefined;
 }
 
-const stepsShape: z.ZodType<readonly StepOptions[]> = z.lazy(() => z.array(stepShape).max(REQUESTS_MAX));
+const stepsSchema: z.ZodType<readonly JourneyStepOptions[]> = z.lazy(() => z.array(stepSchema).max(REQUESTS_MAX));
 
-const stepShape = z
+const stepSchema = z
   .strictObject({
     ...requestFields,
-    requests: stepsShape.optional().describe('A block of steps to which `if`, `repeat` and `until` apply as a whole.'),
-    else: stepsShape.optional().describe('Steps to run if the `if` condition is false.'),
+    requests: stepsSchema.optional().describe('A block of steps to which `if`, `repeat` and `until` apply as a whole.'),
+    else: stepsSchema.optional().describe('Steps to run if the `if` condition is false.'),
     choose: z
       .array(
-        z.strictObject({ weight: z.number().positive().default(1), requests: stepsShape.describe('Steps of this branch. May be empty.') }),
+        z.strictObject({ weight: z.number().positive().default(1), requests: stepsSchema.describe('Steps of this branch. May be empty.') }),
       )
       .min(1)
       .max(REQUESTS_MAX)
       .optional()
       .describe('Runs one of these branches, chosen at random by weight.'),
   })
-  .superRefine(judgeCall)
-  .superRefine(judgeStep);
+  .superRefine(validateCall)
+  .superRefine(validateStep);
 
 /** Keys that are valid only on a request. The other request keys have defaults and are ignored on other steps. */
-const OF_REQUESTS = [...BODIES, 'name', 'query', 'timeout', 'expect', 'save', 'auth', 'retries'] as const;
+const REQUEST_ONLY_KEYS = [...BODY_KEYS, 'name', 'query', 'timeout', 'expect', 'save', 'auth', 'retries'] as const;
 
-function judgeStep(step: StepOptions, context: z.RefinementCtx): void {
-  const complain = (message: string, key?: string): void =>
+function validateStep(step: JourneyStepOptions, context: z.RefinementCtx): void {
+  const reportError = (message: string, key?: string): void =>
     context.addIssue({ code: 'custom', message, ...(key === undefined ? {} : { path: [key] }) });
-  const says = (['url', 'requests', 'choose'] as const).filter((key) => step[key] !== undefined);
-  if (says.length > 1) complain(`a step can have only one of url, requests and choose; found ${says.join(' and ')}`);
-  if (says.length === 0 && step.think === undefined) complain('a step needs one of url, requests or choose, or only think');
-  if (step.else !== undefined && step.if === undefined) complain('requires an if in the same step', 'else');
+  const kinds = (['url', 'requests', 'choose'] as const).filter((key) => step[key] !== undefined);
+  if (kinds.length > 1) reportError(`a step can have only one of url, requests and choose; found ${kinds.join(' and ')}`);
+  if (kinds.length === 0 && step.think === undefined) reportError('a step needs one of url, requests or choose, or only think');
+  if (step.else !== undefined && step.if === undefined) reportError('requires an if in the same step', 'else');
   if (step.url !== undefined) return;
-  for (const key of OF_REQUESTS) if (step[key] !== undefined) complain('applies only to a request, but this step has no url', key);
+  for (const key of REQUEST_ONLY_KEYS) if (step[key] !== undefined) reportError('applies only to a request, but this step has no url', key);
 }
 
 /** A request in `before` or `after`. As in the other endpoint types, the method defaults to POST if there is a body. */
-const aroundShape = z.strictObject({ ...callFields, ...stepFields, url }).superRefine(judgeCall);
+const setupRequestSchema = z.strictObject({ ...callFields, ...stepFields, url }).superRefine(validateCall);
 
-const journeyShape = z.strictObject({
+const journeySchema = z.strictObject({
   baseUrl: z.string().optional().describe('Prefix for URLs that start with /.'),
-  headers: headersShape.default({}).describe('Sent with every request.'),
-  timeout: durationShape.default(30_000).describe('Maximum time from the scheduled start of a request to the end of its response.'),
+  headers: headersSchema.default({}).describe('Sent with every request.'),
+  timeout: durationSchema.default(30_000).describe('Maximum time from the scheduled start of a request to the end of its response.'),
   connections: z
     .enum(['per-endpoint', 'shared'])
     .default('per-endpoint')
@@ -98,45 +98,48 @@ const journeyShape = z.strictObject({
     .describe(
       'Offers HTTP/2 to https:// targets through ALPN, as browsers do; prior-knowledge: uses HTTP/2 for all targets without negotiation.',
     ),
-  auth: authShape
+  auth: authSchema
     .optional()
     .describe('Default authentication for requests. A bearer token is not sent in `before`, which is where it is obtained.'),
   retries: callFields.retries,
-  expect: statusesShape.default([[200, 399]]),
-  think: thinkShape.optional().describe('Default think time after each request.'),
-  start: thinkShape.optional().describe('Wait before the first request.'),
+  expect: statusesSchema.default([[200, 399]]),
+  think: thinkSchema.optional().describe('Default think time after each request.'),
+  start: thinkSchema.optional().describe('Wait before the first request.'),
   repeat: z
     .union([z.int().min(1), z.literal('until leave')])
     .default('until leave')
     .describe('Number of iterations of the journey.'),
-  every: durationShape
+  every: durationSchema
     .optional()
     .describe(
       'Starts iterations at this interval, regardless of response times (open model). By default, each iteration follows the previous one.',
     ),
-  retryPause: durationShape
+  retryPause: durationSchema
     .default(1000)
     .describe('Minimum wait after a request that got no response, so that an unreachable target is not flooded.'),
   onFailure: z.enum(['continue', 'end-iteration', 'leave']).default('end-iteration').describe('Action to take after a failed request.'),
   before: z
-    .array(aroundShape)
+    .array(setupRequestSchema)
     .max(REQUESTS_MAX)
     .optional()
     .describe(
       'Requests to make once before the journey, for example to log in. After a failure they restart from the first, unless onFailure is leave.',
     ),
-  requests: z.array(stepShape).min(1).max(REQUESTS_MAX),
+  requests: z.array(stepSchema).min(1).max(REQUESTS_MAX),
   after: z
-    .array(aroundShape)
+    .array(setupRequestSchema)
     .max(REQUESTS_MAX)
     .optional()
     .describe('Requests to make once when the endpoint leaves, for example to log out.'),
 });
 
 /** Cookies are enabled by default with `before`, so that a login cookie is kept. */
-export const optionsShape = journeyShape.overwrite((options) => ({ ...options, cookies: options.cookies ?? options.before !== undefined }));
+export const optionsSchema = journeySchema.overwrite((options) => ({
+  ...options,
+  cookies: options.cookies ?? options.before !== undefined,
+}));
 
-export type HttpOptions = z.output<typeof optionsShape> & {
+export type HttpOptions = z.output<typeof optionsSchema> & {
   /** Limits the attempts at `before`. It is not a scenario key: `run --once` sets it. */
   readonly beforeAttemptsMax?: number;
 };

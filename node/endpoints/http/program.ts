@@ -2,32 +2,36 @@
 // simple loop however deeply the steps are nested. The module is pure: the caller supplies the values and the random
 // numbers.
 
-import type { Call } from '../../http/call.ts';
-import type { Think } from '../../plan/option-shapes.ts';
-import type { Values } from '../../plan/template.ts';
-import { type Condition, compileCondition } from './condition.ts';
-import type { StepOptions } from './options.ts';
+import type { CompiledRequest } from '../../http/call.ts';
+import type { ThinkTime } from '../../plan/option-shapes.ts';
+import type { TemplateValues } from '../../plan/template.ts';
+import { compileCondition, type JourneyCondition } from './condition.ts';
+import type { JourneyStepOptions } from './options.ts';
 
-export type Instruction =
-  | { readonly op: 'call'; readonly call: Call; readonly think: Think | undefined; readonly repeat: number }
-  | { readonly op: 'think'; readonly think: Think }
+export type JourneyInstruction =
+  | { readonly op: 'call'; readonly call: CompiledRequest; readonly think: ThinkTime | undefined; readonly repeat: number }
+  | { readonly op: 'think'; readonly think: ThinkTime }
   /** Continues with the next instruction if the condition is true, otherwise jumps to `otherwise`. */
-  | { readonly op: 'test'; readonly condition: Condition; otherwise: number }
+  | { readonly op: 'test'; readonly condition: JourneyCondition; otherwise: number }
   /** Jumps to one of `branches`. `cumulativeWeights` is normalized, so its last entry is 1. */
-  | { readonly op: 'choose'; readonly shares: readonly number[]; ways: readonly number[] }
+  | { readonly op: 'choose'; readonly cumulativeWeights: readonly number[]; branches: readonly number[] }
   | { readonly op: 'go'; to: number }
   | { readonly op: 'begin'; readonly loop: number }
   /** End of a loop body: jumps back to `to` unless this was the last round. */
-  | { readonly op: 'again'; readonly loop: number; readonly times: number; readonly until: Condition | null; readonly to: number };
+  | { readonly op: 'again'; readonly loop: number; readonly times: number; readonly until: JourneyCondition | null; readonly to: number };
 
-export type Program = readonly Instruction[];
+export type JourneyProgram = readonly JourneyInstruction[];
 
-export function compileProgram(steps: readonly StepOptions[], callOf: (step: StepOptions) => Call, think: Think | undefined): Program {
-  const program: Instruction[] = [];
+export function compileJourneyProgram(
+  steps: readonly JourneyStepOptions[],
+  callOf: (step: JourneyStepOptions) => CompiledRequest,
+  think: ThinkTime | undefined,
+): JourneyProgram {
+  const program: JourneyInstruction[] = [];
   let loops = 0;
   const go = (): { op: 'go'; to: number } => ({ op: 'go', to: 0 });
 
-  const add = (step: StepOptions): void => {
+  const add = (step: JourneyStepOptions): void => {
     const test = step.if === undefined ? null : { op: 'test' as const, condition: compileCondition(step.if), otherwise: 0 };
     if (test !== null) program.push(test);
     addRounds(step);
@@ -38,7 +42,7 @@ export function compileProgram(steps: readonly StepOptions[], callOf: (step: Ste
     step.else?.forEach(add);
     end.to = program.length;
   };
-  const addRounds = (step: StepOptions): void => {
+  const addRounds = (step: JourneyStepOptions): void => {
     const { url, repeat, until } = step;
     if (url !== undefined && until === undefined)
       return void program.push({ op: 'call', call: callOf(step), think: step.think ?? think, repeat });
@@ -51,19 +55,21 @@ export function compileProgram(steps: readonly StepOptions[], callOf: (step: Ste
     const times = until !== undefined && repeat === 1 ? Number.POSITIVE_INFINITY : repeat;
     program.push({ op: 'again', loop, times, until: until === undefined ? null : compileCondition(until), to });
   };
-  const addRound = (step: StepOptions): void => {
+  const addRound = (step: JourneyStepOptions): void => {
     if (step.url !== undefined) return void program.push({ op: 'call', call: callOf(step), think: step.think ?? think, repeat: 1 });
     if (step.choose !== undefined) addChoice(step.choose);
     step.requests?.forEach(add);
     if (step.think !== undefined) program.push({ op: 'think', think: step.think });
   };
-  const addChoice = (choices: NonNullable<StepOptions['choose']>): void => {
-    const whole = choices.reduce((sum, { weight }) => sum + weight, 0);
-    const shares = choices.map((_, index) => choices.slice(0, index + 1).reduce((sum, { weight }) => sum + weight, 0) / whole);
-    const choose = { op: 'choose' as const, shares, ways: [] as number[] };
+  const addChoice = (choices: NonNullable<JourneyStepOptions['choose']>): void => {
+    const totalWeight = choices.reduce((sum, { weight }) => sum + weight, 0);
+    const cumulativeWeights = choices.map(
+      (_, index) => choices.slice(0, index + 1).reduce((sum, { weight }) => sum + weight, 0) / totalWeight,
+    );
+    const choose = { op: 'choose' as const, cumulativeWeights, branches: [] as number[] };
     program.push(choose);
     const ends = choices.map(({ requests }) => {
-      choose.ways.push(program.length);
+      choose.branches.push(program.length);
       requests.forEach(add);
       const end = go();
       program.push(end);
@@ -76,17 +82,17 @@ export function compileProgram(steps: readonly StepOptions[], callOf: (step: Ste
 }
 
 /** One endpoint's execution state in a journey program: the round counters of its loops. */
-export class Walk {
+export class JourneyCursor {
   readonly #rounds: number[] = [];
   /** After `follow`: the `until` condition of a loop that ran out of rounds, or null. */
-  unmet: Condition | null = null;
+  unmet: JourneyCondition | null = null;
 
   /** Executes a control-flow instruction and returns the index of the next instruction. */
   follow(
-    instruction: Exclude<Instruction, { op: 'call' | 'think' }>,
+    instruction: Exclude<JourneyInstruction, { op: 'call' | 'think' }>,
     at: number,
-    values: Values,
-    captured: Values,
+    values: TemplateValues,
+    captured: TemplateValues,
     random: () => number,
   ): number {
     this.unmet = null;
@@ -95,8 +101,8 @@ export class Walk {
         return instruction.condition.holds(values, captured) ? at + 1 : instruction.otherwise;
       case 'choose': {
         const drawn = random();
-        const way = instruction.shares.findIndex((share) => drawn < share);
-        return instruction.ways.at(way) as number;
+        const branch = instruction.cumulativeWeights.findIndex((share) => drawn < share);
+        return instruction.branches.at(branch) as number;
       }
       case 'go':
         return instruction.to;
@@ -116,14 +122,17 @@ export class Walk {
   }
 }
 
-export const callsIn = (program: Program): Call[] =>
+export const callsIn = (program: JourneyProgram): CompiledRequest[] =>
   program.flatMap((instruction) => (instruction.op === 'call' ? [instruction.call] : []));
 
 /** Returns all requests of a journey, at any depth, with their keys in the options. */
-export function requestsIn(steps: readonly StepOptions[], at: string): { readonly step: StepOptions; readonly key: string }[] {
+export function requestsIn(
+  steps: readonly JourneyStepOptions[],
+  at: string,
+): { readonly step: JourneyStepOptions; readonly key: string }[] {
   return steps.flatMap((step, index) => {
     const key = `${at}[${index}]`;
-    const choices = (step.choose ?? []).flatMap(({ requests }, way) => requestsIn(requests, `${key}.choose[${way}].requests`));
+    const choices = (step.choose ?? []).flatMap(({ requests }, branch) => requestsIn(requests, `${key}.choose[${branch}].requests`));
     const inner = [...requestsIn(step.requests ?? [], `${key}.requests`), ...requestsIn(step.else ?? [], `${key}.else`), ...choices];
     return step.url === undefined ? inner : [{ step, key }, ...inner];
   });

@@ -13,14 +13,14 @@ import { acquireEngine } from '../../media/shared-engine.ts';
 import {
   checkStreamFiles,
   codecsOf,
-  type MediaFacts,
+  type MediaFileAccess,
   scriptsOf,
   streamBitsPerSecond,
   streamPacketsPerSecond,
 } from '../../media/stream-scripts.ts';
 import { compileTemplate } from '../../plan/template.ts';
 import type { EndpointFactory, EndpointType, GroupContext } from '../endpoint.ts';
-import { optionsShape, type RtpOptions, type StreamOptions } from './options.ts';
+import { optionsSchema, type RtpOptions, type RtpStreamOptions } from './options.ts';
 import { type CompiledStream, type RtpGroup, RtpParticipant } from './participant.ts';
 
 /** The same CPU cost per packet as for `sip`. */
@@ -28,10 +28,10 @@ const MILLICORES_PER_PACKET = 0.009;
 const MILLICORES_IDLE = 0.02;
 
 /** The schema guarantees that exactly one of the two is set. */
-const writtenOf = ({ audio, video }: StreamOptions) =>
-  (audio || video || 'audio-80k') as Exclude<StreamOptions['audio'] | StreamOptions['video'], false | undefined>;
+const configuredMediaOf = ({ audio, video }: RtpStreamOptions) =>
+  (audio || video || 'audio-80k') as Exclude<RtpStreamOptions['audio'] | RtpStreamOptions['video'], false | undefined>;
 
-function check({ streams }: RtpOptions, facts: MediaFacts): Problem[] {
+function check({ streams }: RtpOptions, facts: MediaFileAccess): Problem[] {
   const problems: Problem[] = [];
   streams.forEach((stream, index) => {
     for (const key of ['to', 'rtcpTo'] as const) {
@@ -95,13 +95,13 @@ async function prepare({
 }
 
 function compileStream(
-  stream: StreamOptions,
+  stream: RtpStreamOptions,
   readFile: (path: string) => Uint8Array,
   recorder: GroupContext<RtpOptions>['recorder'],
 ): CompiledStream {
-  const written = writtenOf(stream);
-  const codec = codecsOf(written)[0]!;
-  const script = scriptsOf(written, readFile).get(codec.name.toUpperCase())!;
+  const configured = configuredMediaOf(stream);
+  const codec = codecsOf(configured)[0]!;
+  const script = scriptsOf(configured, readFile).get(codec.name.toUpperCase())!;
   const { to, rtcpTo, payloadType, receive, srtp } = stream;
   return {
     to: compileTemplate(to),
@@ -117,13 +117,13 @@ function compileStream(
 export const endpointType: EndpointType<RtpOptions> = {
   type: 'rtp',
   summary: 'plain RTP streams to and from given addresses, with quality metrics',
-  options: optionsShape,
+  options: optionsSchema,
   once: (options) => ({ options: { ...options, joinedWhen: 'media' }, notJoined: 'no media arrived' }),
   check,
   targets: ({ streams }) => streams.map(({ to }) => to),
   metrics: [{ name: 'rtp_failures', kind: 'counter', unit: 'count', help: 'failed streams', tags: ['cause'] }, ...mediaMetrics('rtp')],
   costMillicores: ({ streams }) =>
-    MILLICORES_IDLE + streams.reduce((sum, stream) => sum + streamPacketsPerSecond(writtenOf(stream)), 0) * MILLICORES_PER_PACKET,
-  uplinkBps: ({ streams }) => streams.reduce((sum, stream) => sum + streamBitsPerSecond(writtenOf(stream)), 0),
+    MILLICORES_IDLE + streams.reduce((sum, stream) => sum + streamPacketsPerSecond(configuredMediaOf(stream)), 0) * MILLICORES_PER_PACKET,
+  uplinkBps: ({ streams }) => streams.reduce((sum, stream) => sum + streamBitsPerSecond(configuredMediaOf(stream)), 0),
   prepare,
 };

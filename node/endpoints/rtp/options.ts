@@ -2,27 +2,27 @@
 // meeting. It suits media servers that are configured through an API, and network tests with RTP alone.
 
 import { z } from 'zod';
-import { audioShape, videoShape } from '../../media/stream-options.ts';
-import { durationShape } from '../../plan/option-shapes.ts';
+import { audioSchema, videoSchema } from '../../media/stream-options.ts';
+import { durationSchema } from '../../plan/option-shapes.ts';
 
-const keyShape = z.string().regex(/^(\$\{[^{}]+\}|[A-Za-z0-9+/]{40})$/, 'expected 30 bytes as base64 (40 characters), or ${...}');
+const keySchema = z.string().regex(/^(\$\{[^{}]+\}|[A-Za-z0-9+/]{40})$/, 'expected 30 bytes as base64 (40 characters), or ${...}');
 
-const streamShape = z
+const streamSchema = z
   .strictObject({
     to: z.string().min(1).describe("host:port, e.g. 10.0.0.6:40000 or '${meeting.host}:${meeting.port}'."),
     rtcpTo: z.string().optional().describe('RTCP destination, host:port. Default: the RTP port if multiplexed, otherwise the next port.'),
-    audio: audioShape.optional(),
-    video: videoShape.optional(),
+    audio: audioSchema.optional(),
+    video: videoSchema.optional(),
     receive: z.boolean().default(true).describe('Expect and measure a return stream.'),
     payloadType: z.int().min(0).max(127).optional().describe('Default: 0 PCMU, 8 PCMA, 9 G722, 18 G729, 111 opus, 96 VP8, 97 H264.'),
-    srtp: z.strictObject({ send: keyShape, receive: keyShape }).optional().describe('AES_CM_128_HMAC_SHA1_80 master keys and salts.'),
+    srtp: z.strictObject({ send: keySchema, receive: keySchema }).optional().describe('AES_CM_128_HMAC_SHA1_80 master keys and salts.'),
   })
   .refine(({ audio, video }) => (audio === undefined || audio === false) !== (video === undefined || video === false), {
     message: 'a stream must have exactly one of audio and video',
   });
 
-export const optionsShape = z.strictObject({
-  streams: z.array(streamShape).min(1).max(4),
+export const optionsSchema = z.strictObject({
+  streams: z.array(streamSchema).min(1).max(4),
   ports: z
     .enum(['shared', 'own'])
     .default('shared')
@@ -32,9 +32,9 @@ export const optionsShape = z.strictObject({
     .enum(['sending', 'media'])
     .default('sending')
     .describe('When the endpoint counts as joined: as soon as it sends, or at the first packet received.'),
-  firstPacketWithin: durationShape.default(5000).describe('A stream fails with media-silent if no first packet arrives within this time.'),
-  silenceMax: durationShape.default(10_000).describe('A running stream fails with media-lost if no packet arrives for this long.'),
+  firstPacketWithin: durationSchema.default(5000).describe('A stream fails with media-silent if no first packet arrives within this time.'),
+  silenceMax: durationSchema.default(10_000).describe('A running stream fails with media-lost if no packet arrives for this long.'),
 });
 
-export type RtpOptions = z.output<typeof optionsShape>;
-export type StreamOptions = RtpOptions['streams'][number];
+export type RtpOptions = z.output<typeof optionsSchema>;
+export type RtpStreamOptions = RtpOptions['streams'][number];

@@ -3,7 +3,7 @@
 
 import type { Clock } from '../../base/clock.ts';
 import { networkCause } from '../../base/network-cause.ts';
-import { silenceOf } from '../../calls/telling.ts';
+import { describeSilence } from '../../calls/telling.ts';
 import type { MediaEngine, MediaPort, MediaSeries, MediaStream, RemoteMedia, SrtpKey } from '../../media/engine-types.ts';
 import { type PacketScript, scriptBitsPerSecond } from '../../media/packet-script.ts';
 import type { Template } from '../../plan/template.ts';
@@ -91,8 +91,8 @@ export class RtpParticipant implements Endpoint {
         dtmfPayloadType: null,
         srtp,
         series,
-        mile: this.#context.mile,
-        onMos: (mos) => this.#context.scored?.('audio', mos),
+        impairedLink: this.#context.impairedLink,
+        onMos: (mos) => this.#context.reportScore?.('audio', mos),
         ...(options.joinedWhen === 'media' ? { onFirstPacket: () => this.#context.joined() } : {}),
       });
       this.#streams.push({ stream, port, isReceiving, received: 0 });
@@ -104,10 +104,10 @@ export class RtpParticipant implements Endpoint {
   }
 
   #failed(error: Error & { code?: string }): void {
-    if (error.name === 'TargetRefused') return this.#context.broken('target-refused', error.message);
+    if (error.name === 'TargetRefused') return this.#context.reportGeneratorError('target-refused', error.message);
     const { side, cause } = networkCause(error);
     if (side === 'target') this.#fail(cause, error.message);
-    else this.#context.broken(cause, error.message);
+    else this.#context.reportGeneratorError(cause, error.message);
   }
 
   async #remoteOf({ to, rtcpTo }: CompiledStream): Promise<RemoteMedia | null> {
@@ -118,7 +118,7 @@ export class RtpParticipant implements Endpoint {
     const port = Number(match?.[3]);
     const rtcpPort = rtcp === null ? (this.#group.options.rtcpMux ? null : port + 1) : Number(hostPort.exec(rtcp)?.[3]);
     if (match === null || port < 1 || port > 65_535 || !(rtcpPort === null || rtcpPort <= 65_535)) {
-      this.#context.broken('bad-address', `${address}${rtcp === null ? '' : `, RTCP ${rtcp}`}: expected host:port`);
+      this.#context.reportGeneratorError('bad-address', `${address}${rtcp === null ? '' : `, RTCP ${rtcp}`}: expected host:port`);
       return null;
     }
     this.#group.admitTarget(address);
@@ -138,7 +138,7 @@ export class RtpParticipant implements Endpoint {
 
   #render(template: Template): string | undefined {
     const text = template.render(this.#context.values);
-    if (text === undefined) this.#context.broken('cannot-render', `a variable has no value in ${template.source}`);
+    if (text === undefined) this.#context.reportGeneratorError('cannot-render', `a variable has no value in ${template.source}`);
     return text;
   }
 
@@ -154,7 +154,7 @@ export class RtpParticipant implements Endpoint {
         if (each.isReceiving && received === each.received && !silent.has(each.stream)) {
           silent.add(each.stream);
           each.stream.markLost();
-          this.#fail(received === 0 ? 'media-silent' : 'media-lost', silenceOf(waitMs, each.port.stranger()));
+          this.#fail(received === 0 ? 'media-silent' : 'media-lost', describeSilence(waitMs, each.port.describeUnknownSender()));
         }
         each.received = received;
       }

@@ -5,12 +5,12 @@ import { networkCause, networkFields } from '../../base/network-cause.ts';
 import type { CallFailure } from '../../calls/types.ts';
 import type { SipFailure } from '../../sip/types.ts';
 
-export function failureOf(failure: SipFailure): CallFailure {
+export function sipCallFailure(failure: SipFailure): CallFailure {
   const { reason: detail, retryAfterMs } = failure;
-  return { ...wordOf(failure), detail, retryAfterMs };
+  return { ...classify(failure), detail, retryAfterMs };
 }
 
-function wordOf({ cause, status, reason }: SipFailure): Pick<CallFailure, 'side' | 'cause' | 'fields'> {
+function classify({ cause, status, reason }: SipFailure): Pick<CallFailure, 'side' | 'cause' | 'fields'> {
   if (cause === 'overload') return { side: 'generator', cause };
   if (cause === 'auth-rejected' || cause === 'redirect-limit') return { side: 'target', cause };
   if (cause === 'protocol' && status !== null && status < 300) return { side: 'target', cause: 'sdp-missing' };

@@ -1,14 +1,14 @@
 // Compiles SIP options once per group: the server address, templates for URIs and headers, and the SIP-specific steps.
 
 import { uriHost } from '../../base/host-port.ts';
-import { type CallBehavior, compileCalls, type OwnStep } from '../../calls/options.ts';
-import { compileTemplate, type Escape, joinTemplates, type Template } from '../../plan/template.ts';
+import { type CallBehavior, compileCalls, type ProtocolStep } from '../../calls/options.ts';
+import { compileTemplate, joinTemplates, type Template, type TemplateEscape } from '../../plan/template.ts';
 import type { SipTransportName } from '../../sip/types.ts';
-import { listedUser } from '../../wire/sip/uri.ts';
-import type { SipLine } from './line.ts';
+import { toUserPart } from '../../wire/sip/uri.ts';
+import type { SipCallAdapter } from './line.ts';
 import type { SipOptions, SipStep } from './options.ts';
 
-export interface ServerAddress {
+export interface SipServerAddress {
   readonly scheme: 'sip' | 'sips';
   /** Hostname or IP literal as written, without brackets. */
   readonly host: string;
@@ -19,7 +19,7 @@ export interface ServerAddress {
 const SERVER = /^(?:(sips?):)?(?:[^@\s]*@)?(\[[0-9a-f:.]+\]|[a-z0-9._-]+)(?::(\d{1,5}))?(?:;lr)?(?:;transport=(udp|tcp|tls))?(?:;lr)?$/i;
 
 /** Parses a server address, or returns null. The default port is 5060, or 5061 for TLS (RFC 3261, 19.1.2). */
-export function parseServer(text: string): ServerAddress | null {
+export function parseServer(text: string): SipServerAddress | null {
   const match = SERVER.exec(text);
   if (match === null) return null;
   const scheme = match[1]?.toLowerCase() === 'sips' ? 'sips' : 'sip';
@@ -30,7 +30,7 @@ export function parseServer(text: string): ServerAddress | null {
 }
 
 export interface CompiledSip {
-  readonly server: ServerAddress;
+  readonly server: SipServerAddress;
   readonly from: Template;
   readonly displayName: Template;
   readonly auth: { readonly user: Template; readonly password: Template } | null;
@@ -38,10 +38,10 @@ export interface CompiledSip {
   /** Null if the participants only wait for incoming calls. */
   readonly call: Template | null;
   readonly headers: readonly (readonly [string, Template])[];
-  readonly behavior: CallBehavior<SipLine>;
+  readonly behavior: CallBehavior<SipCallAdapter>;
 }
 
-function compileOwn(step: SipStep): OwnStep<SipLine> {
+function compileSipStep(step: SipStep): ProtocolStep<SipCallAdapter> {
   if ('options' in step) return { text: null, perform: (line, _text, done) => line.options(done) };
   const { type, body } = step.info;
   return { text: compileTemplate(body), perform: (line, text, done) => line.info(type, text, done) };
@@ -49,8 +49,8 @@ function compileOwn(step: SipStep): OwnStep<SipLine> {
 
 /** Compiles a URI template. Values inserted before the @ are normalized as a user part; a value that is the whole URI is left unchanged. */
 function compileUri(uri: string): Template {
-  const inUser: Escape = (before) =>
-    /^tel:$/i.test(before) || (/^sips?:[^@]*$/i.test(before) && uri.includes('@', before.length)) ? listedUser : undefined;
+  const inUser: TemplateEscape = (before) =>
+    /^tel:$/i.test(before) || (/^sips?:[^@]*$/i.test(before) && uri.includes('@', before.length)) ? toUserPart : undefined;
   return compileTemplate(uri, inUser);
 }
 
@@ -60,7 +60,7 @@ const compileLine = (text: string): Template =>
 
 /** Compiles the options. They must have passed check(), so the server address is valid. */
 export function compileSip(options: SipOptions): CompiledSip {
-  const server = parseServer(options.server) as ServerAddress;
+  const server = parseServer(options.server) as SipServerAddress;
   const { scheme, host } = server;
   const { auth, call, displayName = '' } = options;
   const from = options.from ?? `${scheme}:\${endpoint.id}@${uriHost(host)}`;
@@ -73,6 +73,6 @@ export function compileSip(options: SipOptions): CompiledSip {
     registrar: compileUri(options.register?.registrar ?? `${scheme}:${domain}`),
     call: call === undefined ? null : compileUri(call),
     headers: Object.entries(options.headers).map(([name, value]) => [name, compileLine(value)] as const),
-    behavior: compileCalls(options, call !== undefined, compileOwn),
+    behavior: compileCalls(options, call !== undefined, compileSipStep),
   };
 }

@@ -4,17 +4,17 @@
 import { isIP } from 'node:net';
 import { uriHost } from '../../base/host-port.ts';
 import type { CallGroup } from '../../calls/conversation.ts';
-import { addressOf, type MediaGroup, prepareMedia } from '../../calls/media-group.ts';
-import { countOfStack } from '../../calls/metrics.ts';
+import { type MediaGroup, prepareMedia, resolveHost } from '../../calls/media-group.ts';
+import { recordStackCount } from '../../calls/metrics.ts';
 import { createSipStack } from '../../sip/stack.ts';
 import type { SipStack } from '../../sip/types.ts';
 import type { GroupContext } from '../endpoint.ts';
 import { type CompiledSip, compileSip } from './compile.ts';
-import type { SipLine } from './line.ts';
+import type { SipCallAdapter } from './line.ts';
 import { createSipSeries, type SipSeries } from './metrics.ts';
 import type { SipOptions } from './options.ts';
 
-export interface SipGroup extends CallGroup<SipLine> {
+export interface SipGroup extends CallGroup<SipCallAdapter> {
   readonly options: SipOptions;
   readonly compiled: CompiledSip;
   readonly series: SipSeries;
@@ -46,9 +46,9 @@ export async function prepareSipGroup(context: GroupContext<SipOptions>): Promis
       timers: { t1Ms: options.t1 },
       // The server was checked above. Redirects, routes and contacts are checked against the allowed targets at each hop.
       admit: (to, port) => admitTarget(`${uriHost(to)}:${port}`),
-      lookup: addressOf,
+      lookup: resolveHost,
       trace: context.trace,
-      onCount: (kind, count) => countOfStack(series, kind, count),
+      onCount: (kind, count) => recordStackCount(series, kind, count),
     });
     return {
       options,

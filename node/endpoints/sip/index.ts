@@ -6,16 +6,16 @@ import type { Problem } from '../../base/errors.ts';
 import { uriHost } from '../../base/host-port.ts';
 import { callMillicores, callUplinkBps, checkCallMedia } from '../../calls/media-options.ts';
 import { callOnce } from '../../calls/once.ts';
-import { Participant } from '../../calls/participant.ts';
+import { CallParticipant } from '../../calls/participant.ts';
 import { mediaMetrics } from '../../media/metrics.ts';
-import type { EndpointFactory, EndpointType, GroupContext, MachineFacts } from '../endpoint.ts';
+import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../endpoint.ts';
 import { parseServer } from './compile.ts';
 import { prepareSipGroup } from './group.ts';
-import { signallingMetrics } from './metrics.ts';
-import { optionsShape, type SipOptions } from './options.ts';
+import { sipSignalingMetrics } from './metrics.ts';
+import { optionsSchema, type SipOptions } from './options.ts';
 import { SipPhone } from './phone.ts';
 
-function check(options: SipOptions, facts: MachineFacts): Problem[] {
+function check(options: SipOptions, facts: ValidationEnvironment): Problem[] {
   const problems: Problem[] = [];
   const { server, call, register, from, media } = options;
   if (!server.includes('${') && parseServer(server) === null) {
@@ -44,17 +44,17 @@ function targetsOf({ server }: SipOptions): string[] {
 async function prepare(context: GroupContext<SipOptions>): Promise<EndpointFactory> {
   const group = await prepareSipGroup(context);
   const { flush, close } = group;
-  return { create: (endpoint) => new Participant(group, endpoint, new SipPhone(group, endpoint)), flush, close };
+  return { create: (endpoint) => new CallParticipant(group, endpoint, new SipPhone(group, endpoint)), flush, close };
 }
 
 export const endpointType: EndpointType<SipOptions> = {
   type: 'sip',
   summary: 'SIP phone: registers and places or answers calls, with quality metrics for audio and video',
-  options: optionsShape,
+  options: optionsSchema,
   once: (options, stayMs) => callOnce(options, stayMs, 'sip'),
   check,
   targets: targetsOf,
-  metrics: [...signallingMetrics, ...mediaMetrics('sip')],
+  metrics: [...sipSignalingMetrics, ...mediaMetrics('sip')],
   costMillicores: ({ media }) => callMillicores(media),
   uplinkBps: ({ media }) => callUplinkBps(media),
   prepare,

@@ -2,19 +2,19 @@
 // re-INVITE, a DTMF digit is an INFO, and offers and answers go through the call's `SdpMedia`.
 
 import type { Call, CallListener, IncomingCall } from '../../calls/types.ts';
-import type { CallEvent, IncomingCall as IncomingSipCall, SipCall, CallListener as SipCallListener } from '../../sip/types.ts';
-import { failureOf } from './cause.ts';
+import type { SipIncomingCall as IncomingSipCall, SipCall, SipCallEvent, SipEventListener as SipCallListener } from '../../sip/types.ts';
+import { sipCallFailure } from './cause.ts';
 import type { SipSeries } from './metrics.ts';
 import type { SdpMedia } from './sdp-media.ts';
 import { hostNameIn, withAddress } from './sdp-names.ts';
 
-export class SipLine implements Call {
+export class SipCallAdapter implements Call {
   readonly direction: 'out' | 'in';
   readonly #call: SipCall;
   readonly #sdp: SdpMedia;
   readonly #series: SipSeries;
   /** Whether the peer's SDP is an answer. True for outgoing calls, and for incoming calls whose INVITE had no SDP. */
-  readonly #isOfferOurs: boolean;
+  readonly #isLocalOffer: boolean;
   #listener: CallListener | null = null;
   #earlySdp: string | null = null;
   /** Called on the final response to the pending request. */
@@ -24,7 +24,7 @@ export class SipLine implements Call {
   constructor(series: SipSeries, sdp: SdpMedia, isOfferOurs: boolean, connect: (onEvent: SipCallListener) => SipCall) {
     this.#series = series;
     this.#sdp = sdp;
-    this.#isOfferOurs = isOfferOurs;
+    this.#isLocalOffer = isOfferOurs;
     this.#call = connect((event) => this.#onEvent(event));
     this.direction = this.#call.direction;
   }
@@ -43,7 +43,7 @@ export class SipLine implements Call {
     this.#call.reinvite(this.#sdp.offer());
   }
 
-  key(digit: string, done: () => void): void {
+  sendDigit(digit: string, done: () => void): void {
     this.info('application/dtmf-relay', `Signal=${digit}\r\nDuration=160\r\n`, done);
   }
 
@@ -61,35 +61,35 @@ export class SipLine implements Call {
     this.#call.hangUp();
   }
 
-  #onEvent(event: CallEvent): void {
+  #onEvent(event: SipCallEvent): void {
     const listener = this.#listener;
     if (listener === null) return;
     switch (event.kind) {
       case 'trying':
-        return listener.underWay();
+        return listener.proceeding();
       case 'info':
         return;
       case 'ringing':
         listener.ringing(event.responseMs);
-        return this.#early(event, listener);
+        return this.#onEarlyMedia(event, listener);
       case 'answered':
         listener.answered(event.atMs, event.responseMs);
         return this.#open(event.sdp, event.atMs, listener);
       case 'failed':
-        return this.direction === 'in' && event.cause === 'cancelled' ? listener.withdrawn() : listener.failed(failureOf(event));
+        return this.direction === 'in' && event.cause === 'cancelled' ? listener.canceled() : listener.failed(sipCallFailure(event));
       case 'ended':
         if (event.responseMs !== null) this.#series.requestDuration('BYE').record(event.responseMs);
-        else if (event.by === 'local') listener.goodbyeLost('no response to BYE');
+        else if (event.by === 'local') listener.hangUpUnanswered('no response to BYE');
         if (event.by === 'local') {
           const { responseMs, rejectedWith } = event;
           this.#series.requestFailed('BYE').add(responseMs === null || rejectedWith !== undefined);
-          if (rejectedWith !== undefined) listener.refused(`bye-status-${rejectedWith}`, `BYE was rejected with ${rejectedWith}`);
+          if (rejectedWith !== undefined) listener.requestRejected(`bye-status-${rejectedWith}`, `BYE was rejected with ${rejectedWith}`);
         }
         return listener.ended(event.by, event.reason);
       case 'offer': {
         const answer = this.#sdp.answerTo(event.sdp);
         if (answer.ok) return event.offer.answer(answer.sdp);
-        this.#misfit(`offer-${answer.reason}`, answer.detail, listener);
+        this.#reportIncompatibleMedia(`offer-${answer.reason}`, answer.detail, listener);
         return event.offer.reject();
       }
       case 'response':
@@ -98,45 +98,45 @@ export class SipLine implements Call {
   }
 
   /** An unusable SDP answer is ignored here. It fails the call later, when the call is answered. */
-  #early({ sdp, atMs, responseMs }: Extract<CallEvent, { kind: 'ringing' }>, listener: CallListener): void {
+  #onEarlyMedia({ sdp, atMs, responseMs }: Extract<SipCallEvent, { kind: 'ringing' }>, listener: CallListener): void {
     if (sdp === null || sdp === this.#earlySdp || hostNameIn(sdp) !== null) return;
     this.#earlySdp = sdp;
-    if (this.#sdp.applyAnswer(sdp) === null) listener.early(atMs, responseMs);
+    if (this.#sdp.applyAnswer(sdp) === null) listener.earlyMedia(atMs, responseMs);
   }
 
-  #open(said: string, atMs: number, listener: CallListener): void {
-    const name = hostNameIn(said);
-    if (name === null) return this.#opened(said, atMs, listener);
-    this.#sdp.addressOf(name).then(
-      (address) => this.#opened(withAddress(said, name, address), atMs, listener),
-      () => listener.useless('dns', `cannot resolve ${name}, the media host in the SDP answer`),
+  #open(sdp: string, atMs: number, listener: CallListener): void {
+    const name = hostNameIn(sdp);
+    if (name === null) return this.#opened(sdp, atMs, listener);
+    this.#sdp.resolveHost(name).then(
+      (address) => this.#opened(withAddress(sdp, name, address), atMs, listener),
+      () => listener.unusable('dns', `cannot resolve ${name}, the media host in the SDP answer`),
     );
   }
 
   #opened(sdp: string, atMs: number, listener: CallListener): void {
-    const refusal = this.#isOfferOurs ? this.#sdp.applyAnswer(sdp) : null;
-    if (refusal === null && this.#isOfferOurs) for (const kind of this.#sdp.declined) this.#series.unexpected(kind, 1);
-    if (refusal === null) listener.opened(atMs);
-    else listener.useless(`sdp-${refusal.reason}`, refusal.detail);
+    const rejection = this.#isLocalOffer ? this.#sdp.applyAnswer(sdp) : null;
+    if (rejection === null && this.#isLocalOffer) for (const kind of this.#sdp.declined) this.#series.unexpected(kind, 1);
+    if (rejection === null) listener.opened(atMs);
+    else listener.unusable(`sdp-${rejection.reason}`, rejection.detail);
   }
 
   /** Reports a renegotiation to unsupported media. The call continues unchanged. */
-  #misfit(cause: string, detail: string, listener: CallListener): void {
+  #reportIncompatibleMedia(cause: string, detail: string, listener: CallListener): void {
     this.#series.unexpected(cause, 1);
-    listener.refused(cause, detail);
+    listener.requestRejected(cause, detail);
   }
 
-  #onResponse({ method, status, cause, sdp, responseMs }: Extract<CallEvent, { kind: 'response' }>, listener: CallListener): void {
+  #onResponse({ method, status, cause, sdp, responseMs }: Extract<SipCallEvent, { kind: 'response' }>, listener: CallListener): void {
     const series = this.#series;
     const isAccepted = status !== null && status < 300;
     series.requestFailed(method === 'INVITE' ? 're-INVITE' : method).add(!isAccepted);
     if (isAccepted) {
       (method === 'INVITE' ? series.reinviteDuration : series.requestDuration(method)).record(responseMs);
-      const refusal = method === 'INVITE' && sdp !== null ? this.#sdp.applyAnswer(sdp) : null;
-      if (refusal !== null) this.#misfit(`answer-${refusal.reason}`, refusal.detail, listener);
+      const rejection = method === 'INVITE' && sdp !== null ? this.#sdp.applyAnswer(sdp) : null;
+      if (rejection !== null) this.#reportIncompatibleMedia(`answer-${rejection.reason}`, rejection.detail, listener);
     } else {
-      const word = status === null ? (cause ?? 'timeout') : `status-${status}`;
-      listener.refused(`${method.toLowerCase()}-${word}`, `in-call ${method} request`);
+      const reason = status === null ? (cause ?? 'timeout') : `status-${status}`;
+      listener.requestRejected(`${method.toLowerCase()}-${reason}`, `in-call ${method} request`);
     }
     const done = this.#done;
     this.#done = null;
@@ -144,7 +144,7 @@ export class SipLine implements Call {
   }
 }
 
-export class IncomingSipLine extends SipLine implements IncomingCall {
+export class IncomingSipCallAdapter extends SipCallAdapter implements IncomingCall {
   readonly #incoming: IncomingSipCall;
   readonly #answer: string;
 

@@ -12,7 +12,7 @@ import {
 } from '../../calls/metrics.ts';
 import type { MetricDeclaration, Recorder } from '../../report/stats-types.ts';
 
-export const signallingMetrics: readonly MetricDeclaration[] = [
+export const sipSignalingMetrics: readonly MetricDeclaration[] = [
   ...registerMetrics('sip', { answer: 'its 200 response, including challenges', request: 'REGISTER' }),
   ...callMetrics('sip', {
     answer: 'its 200 response, including challenges and redirects',

@@ -2,21 +2,21 @@
 // places and accepts calls for `CallParticipant`.
 
 import type { MediaPorts } from '../../calls/media-group.ts';
-import { type Binder, Registering } from '../../calls/registering.ts';
-import { tell, textOf } from '../../calls/telling.ts';
-import type { CallRegistration, CallTaker, Signalling } from '../../calls/types.ts';
-import type { IncomingCall, Registration, SipAgent } from '../../sip/types.ts';
+import { type RegistrationBinder, RegistrationManager } from '../../calls/registering.ts';
+import { renderOrReport, reportCallError } from '../../calls/telling.ts';
+import type { CallRegistration, CallSignaling, IncomingCallHandler } from '../../calls/types.ts';
+import type { SipAgent, SipIncomingCall, SipRegistration } from '../../sip/types.ts';
 import type { EndpointContext } from '../endpoint.ts';
-import { failureOf } from './cause.ts';
+import { sipCallFailure } from './cause.ts';
 import type { SipGroup } from './group.ts';
-import { IncomingSipLine, SipLine } from './line.ts';
+import { IncomingSipCallAdapter, SipCallAdapter } from './line.ts';
 import { SdpMedia } from './sdp-media.ts';
 import { hostNameIn, withAddress } from './sdp-names.ts';
 
 /** RFC 4028, 4. */
 const SESSION_S_MIN = 90;
 
-export class SipPhone implements Signalling<SipLine>, Binder {
+export class SipPhone implements CallSignaling<SipCallAdapter>, RegistrationBinder {
   readonly registration: CallRegistration | null;
   readonly #group: SipGroup;
   readonly #context: EndpointContext;
@@ -26,22 +26,22 @@ export class SipPhone implements Signalling<SipLine>, Binder {
   constructor(group: SipGroup, context: EndpointContext) {
     this.#group = group;
     this.#context = context;
-    this.registration = group.options.register === undefined ? null : new Registering(group, context, this);
+    this.registration = group.options.register === undefined ? null : new RegistrationManager(group, context, this);
   }
 
-  async open(taker: CallTaker<SipLine> | null): Promise<boolean> {
+  async open(handler: IncomingCallHandler<SipCallAdapter> | null): Promise<boolean> {
     const { stack, media, compiled, options, serverUri } = this.#group;
-    const { values, lifeIndex } = this.#context;
+    const { values, sessionIndex } = this.#context;
     const { auth } = compiled;
-    const aor = textOf(compiled.from, this.#context);
-    const displayName = textOf(compiled.displayName, this.#context);
-    const user = auth === null ? '' : textOf(auth.user, this.#context);
-    const password = auth === null ? '' : textOf(auth.password, this.#context);
+    const aor = renderOrReport(compiled.from, this.#context);
+    const displayName = renderOrReport(compiled.displayName, this.#context);
+    const user = auth === null ? '' : renderOrReport(auth.user, this.#context);
+    const password = auth === null ? '' : renderOrReport(auth.password, this.#context);
     if (aor === null || displayName === null || user === null || password === null) return false;
     this.#ports = await media.openPorts();
     this.#agent = await stack.createAgent({
       aor,
-      contactUser: `${values['endpoint.id']}.${lifeIndex}`,
+      contactUser: `${values['endpoint.id']}.${sessionIndex}`,
       displayName,
       auth: auth === null ? null : { user, password },
       outboundProxy: serverUri,
@@ -57,59 +57,60 @@ export class SipPhone implements Signalling<SipLine>, Binder {
               refreshBy: 'update',
             },
       reliableProvisionals: options.reliableProvisional ? 'supported' : 'off',
-      ...(taker === null ? {} : { onInvite: (call: IncomingCall) => this.#invited(call, taker) }),
+      ...(handler === null ? {} : { onInvite: (call: SipIncomingCall) => this.#onInvite(call, handler) }),
     });
     return true;
   }
 
-  bind(registering: Registering): Registration | null {
+  bind(manager: RegistrationManager): SipRegistration | null {
     const { options, compiled } = this.#group;
-    const registrar = textOf(compiled.registrar, this.#context);
+    const registrar = renderOrReport(compiled.registrar, this.#context);
     if (registrar === null || this.#agent === null) return null;
     return this.#agent.register({
       registrar,
       expiresS: Math.round(options.register!.expires / 1000),
       dueMs: this.#context.dueMs,
       onState(event) {
-        if (event.kind === 'registered') return registering.registered(event);
-        if (event.kind !== 'failed') return registering.unregistered();
-        registering.failed(failureOf(event), event.status === null || event.status === 408 || event.status >= 500, event);
+        if (event.kind === 'registered') return manager.registered(event);
+        if (event.kind !== 'failed') return manager.unregistered();
+        manager.failed(sipCallFailure(event), event.status === null || event.status === 408 || event.status >= 500, event);
       },
     });
   }
 
-  dial(dueMs: number): SipLine | null {
+  dial(dueMs: number): SipCallAdapter | null {
     const { compiled, series } = this.#group;
-    const target = compiled.call === null ? null : textOf(compiled.call, this.#context);
+    const target = compiled.call === null ? null : renderOrReport(compiled.call, this.#context);
     const headers: [string, string][] = [];
     for (const [name, value] of compiled.headers) {
-      const text = textOf(value, this.#context);
+      const text = renderOrReport(value, this.#context);
       if (text !== null) headers.push([name, text]);
     }
     if (target === null || headers.length < compiled.headers.length) return null;
     const sdp = this.#newMedia();
-    return new SipLine(series, sdp, true, (onEvent) => this.#agent!.invite({ target, sdp: sdp.offer(), headers, dueMs, onEvent }));
+    return new SipCallAdapter(series, sdp, true, (onEvent) => this.#agent!.invite({ target, sdp: sdp.offer(), headers, dueMs, onEvent }));
   }
 
-  #invited(call: IncomingCall, taker: CallTaker<SipLine>): void {
-    if (taker.isBusy()) return call.reject(486, 'Busy Here');
+  #onInvite(call: SipIncomingCall, handler: IncomingCallHandler<SipCallAdapter>): void {
+    if (handler.isBusy()) return call.reject(486, 'Busy Here');
     const sdp = this.#newMedia();
     const name = call.sdp === null ? null : hostNameIn(call.sdp);
-    if (call.sdp === null || name === null) return this.#offered(call, call.sdp, sdp, taker);
+    if (call.sdp === null || name === null) return this.#handleOffer(call, call.sdp, sdp, handler);
     const offer = call.sdp;
-    sdp.addressOf(name).then(
-      (address) => (taker.isBusy() ? call.reject(486, 'Busy Here') : this.#offered(call, withAddress(offer, name, address), sdp, taker)),
+    sdp.resolveHost(name).then(
+      (address) =>
+        handler.isBusy() ? call.reject(486, 'Busy Here') : this.#handleOffer(call, withAddress(offer, name, address), sdp, handler),
       () => call.reject(488, 'Not Acceptable Here'),
     );
   }
 
-  #offered(call: IncomingCall, offer: string | null, sdp: SdpMedia, taker: CallTaker<SipLine>): void {
+  #handleOffer(call: SipIncomingCall, offer: string | null, sdp: SdpMedia, handler: IncomingCallHandler<SipCallAdapter>): void {
     const { series } = this.#group;
     const answer = offer === null ? ({ ok: true, sdp: sdp.offer() } as const) : sdp.answerTo(offer);
-    if (answer.ok) return taker.take(new IncomingSipLine(series, sdp, call, answer.sdp));
+    if (answer.ok) return handler.take(new IncomingSipCallAdapter(series, sdp, call, answer.sdp));
     const cause = `offer-${answer.reason}`;
     series.unexpected(cause, 1);
-    tell({ cause, detail: answer.detail, side: 'target' }, series, this.#context);
+    reportCallError({ cause, detail: answer.detail, side: 'target' }, series, this.#context);
     call.reject(488, 'Not Acceptable Here');
   }
 

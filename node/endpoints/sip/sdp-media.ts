@@ -2,12 +2,12 @@
 // sdp-negotiate.ts; this file keeps the last local description and applies the result to the streams.
 
 import type { Rng } from '../../base/rng.ts';
-import { addressOf, type MediaGroup, type MediaPorts } from '../../calls/media-group.ts';
-import { type Caller, CallStreams } from '../../calls/streams.ts';
+import { type MediaGroup, type MediaPorts, resolveHost } from '../../calls/media-group.ts';
+import { type CallOwner, CallStreams } from '../../calls/streams.ts';
 import type { SrtpKey } from '../../media/engine-types.ts';
 import { parseSdp, type SessionDescription, writeSdp } from '../../wire/sdp.ts';
-import { type AgreedMedia, answerOffer, applyAnswer } from '../../wire/sdp-negotiate.ts';
-import { held, type LocalMedia, type LocalSession, makeOffer, receives, sends } from '../../wire/sdp-offer.ts';
+import { answerOffer, applyAnswer, type SdpMediaOutcome } from '../../wire/sdp-negotiate.ts';
+import { type LocalMedia, type LocalSession, makeOffer, onHold, receives, sends } from '../../wire/sdp-offer.ts';
 
 const KEY_BYTES = 30;
 
@@ -19,38 +19,38 @@ function randomKey(rng: Rng): SrtpKey {
 export interface SdpMediaInit {
   readonly group: MediaGroup;
   readonly ports: MediaPorts;
-  readonly caller: Caller;
+  readonly caller: CallOwner;
   readonly isMuxed: boolean;
   readonly isSecure: boolean;
 }
 
 /** Why media negotiation failed: a one-word reason and a description. */
-export interface MediaRefusal {
+export interface MediaRejection {
   readonly reason: string;
   readonly detail: string;
 }
 
-export type MediaAnswer = { readonly ok: true; readonly sdp: string } | ({ readonly ok: false } & MediaRefusal);
+export type MediaAnswer = { readonly ok: true; readonly sdp: string } | ({ readonly ok: false } & MediaRejection);
 
 /** The detail quotes only the connection and media lines of the description. */
-const refusal = (reason: string, sdp: string): MediaRefusal => ({
+const rejection = (reason: string, sdp: string): MediaRejection => ({
   reason,
   detail: `the peer's SDP has ${(sdp.match(/^[cm]=.*/gm) ?? [sdp.slice(0, 100)]).join(' ').slice(0, 300)}`,
 });
 
 export class SdpMedia {
   readonly streams: CallStreams;
-  readonly addressOf: (name: string) => Promise<string>;
+  readonly resolveHost: (name: string) => Promise<string>;
   readonly #local: LocalSession;
   /** Offered media kinds that the peer declined, each with the reason. */
   declined: readonly string[] = [];
   /** The last local description sent. */
-  #said: SessionDescription | undefined;
+  #localDescription: SessionDescription | undefined;
 
   constructor({ group, ports, caller, isMuxed, isSecure }: SdpMediaInit) {
     const { rng } = caller;
     this.streams = new CallStreams(group, ports, caller);
-    this.addressOf = addressOf;
+    this.resolveHost = resolveHost;
     const { cname, ssrcs } = this.streams;
     const media: LocalMedia[] = [];
     for (const kind of ['audio', 'video'] as const) {
@@ -77,42 +77,42 @@ export class SdpMedia {
 
   /** Returns the local session, with every media line on hold while the streams are. */
   #session(): LocalSession {
-    return this.streams.isHeld ? held(this.#local) : this.#local;
+    return this.streams.isHeld ? onHold(this.#local) : this.#local;
   }
 
   /** Creates the initial offer or a re-offer. */
   offer(): string {
-    this.#said = makeOffer(this.#session(), this.#said);
-    return writeSdp(this.#said);
+    this.#localDescription = makeOffer(this.#session(), this.#localDescription);
+    return writeSdp(this.#localDescription);
   }
 
   /** Applies the peer's answer. Returns null on success. */
-  applyAnswer(sdp: string): MediaRefusal | null {
+  applyAnswer(sdp: string): MediaRejection | null {
     const parsed = parseSdp(sdp);
-    if (!parsed.ok) return refusal(parsed.failure.kind, sdp);
-    if (this.#said === undefined) return refusal('no-offer', sdp);
-    const applied = applyAnswer(this.#said, parsed.description, this.#local);
-    return applied.ok ? this.#agree(applied.agreed) : refusal(applied.refusal, sdp);
+    if (!parsed.ok) return rejection(parsed.failure.kind, sdp);
+    if (this.#localDescription === undefined) return rejection('no-offer', sdp);
+    const applied = applyAnswer(this.#localDescription, parsed.description, this.#local);
+    return applied.ok ? this.#applyNegotiated(applied.agreed) : rejection(applied.refusal, sdp);
   }
 
   answerTo(sdp: string): MediaAnswer {
     const parsed = parseSdp(sdp);
-    if (!parsed.ok) return { ok: false, ...refusal(parsed.failure.kind, sdp) };
-    const result = answerOffer(parsed.description, this.#session(), this.#said);
-    if (!result.ok) return { ok: false, ...refusal(result.refusal, sdp) };
-    const refused = this.#agree(result.agreed);
+    if (!parsed.ok) return { ok: false, ...rejection(parsed.failure.kind, sdp) };
+    const result = answerOffer(parsed.description, this.#session(), this.#localDescription);
+    if (!result.ok) return { ok: false, ...rejection(result.refusal, sdp) };
+    const refused = this.#applyNegotiated(result.agreed);
     if (refused !== null) return { ok: false, ...refused };
-    this.#said = result.answer;
+    this.#localDescription = result.answer;
     return { ok: true, sdp: writeSdp(result.answer) };
   }
 
-  #agree(agreed: readonly AgreedMedia[]): MediaRefusal | null {
+  #applyNegotiated(agreed: readonly SdpMediaOutcome[]): MediaRejection | null {
     const streams = agreed.flatMap((media) => {
       if (media.isRejected) return [];
       return [{ ...media, isSending: sends(media.direction), isReceiving: receives(media.direction) }];
     });
     this.declined = agreed.flatMap((media) => (media.isRejected && media.reason !== 'unused' ? [`${media.kind}-${media.reason}`] : []));
-    const detail = this.streams.agree(streams);
+    const detail = this.streams.applyNegotiated(streams);
     return detail === null ? null : { reason: 'media-target-refused', detail: `cannot send RTP to the peer's address: ${detail}` };
   }
 }

@@ -2,19 +2,19 @@
 // supervisor relies on, those that duplicate a behavior key, and those that would send load to an unauthorized address.
 
 import { resolve } from 'node:path';
-import { compileTemplate, type Template, type Values } from '../../plan/template.ts';
+import { compileTemplate, type Template, type TemplateValues } from '../../plan/template.ts';
 import { isFile, type SippOptions } from './options.ts';
 
 /** The endpoint-specific part of the command line. Endpoints with equal destinations can share a process. */
-export interface Destination {
+export interface SippDestination {
   /** host:port */
   readonly server: string;
   readonly args: readonly string[];
 }
 
 /** The process-specific part of the command line. */
-export interface Launch {
-  readonly destination: Destination;
+export interface SippLaunch {
+  readonly destination: SippDestination;
   readonly scenarioFolder: string;
   /** Injection files with this process's partition of the rows, replacing the user's files. */
   readonly inject: readonly string[];
@@ -32,26 +32,26 @@ export const ERRORS_FILE = 'errors.log';
 const ERRORS_BYTES_MAX = 1_000_000;
 export const STATISTICS_FILE = 'statistics.csv';
 
-const OWNED: Readonly<Record<string, readonly string[]>> = {
-  'a behavior key sets it': words(
+const RESERVED_FLAGS: Readonly<Record<string, readonly string[]>> = {
+  'a behavior key sets it': toFlags(
     'sn sf inf t s au ap key i mi mp rtp_echo r rp l m users d recv_timeout send_timeout timeout rate_increase rate_max rate_interval rate_scale',
   ),
-  'the supervisor needs it': words(
+  'the supervisor needs it': toFlags(
     'p cp ci bg nostdin sleep buff_size trace_stat stf fd stat_delimiter trace_rtt rtt_freq trace_err error_file error_overwrite max_log_size ringbuffer_size ringbuffer_files sd v h',
   ),
-  'load may only go to the server': words('rsa 3pcc master slave slave_cfg'),
+  'load may only go to the server': toFlags('rsa 3pcc master slave slave_cfg'),
 };
 
-function words(text: string): string[] {
+function toFlags(text: string): string[] {
   return text.split(' ').map((name) => `-${name}`);
 }
 
 /** Returns the reason an argument is not allowed, or undefined if it is. */
-export const refusalOf = (argument: string): string | undefined =>
-  Object.keys(OWNED).find((reason) => OWNED[reason]?.includes(argument.replace(/^--/, '-')));
+export const reservedFlagReason = (argument: string): string | undefined =>
+  Object.keys(RESERVED_FLAGS).find((reason) => RESERVED_FLAGS[reason]?.includes(argument.replace(/^--/, '-')));
 
 /** Normalizes HOST or HOST:PORT to host:port, with SIP's default port. Returns null for anything else. */
-export function serverOf(text: string): string | null {
+export function parseSippServer(text: string): string | null {
   const match = /^(\[[0-9a-f:.]+\]|[a-z0-9._-]+)(?::(\d{1,5}))?$/i.exec(text);
   const port = Number(match?.[2] ?? 5060);
   return match === null || port < 1 || port > 65_535 ? null : `${match[1]}:${port}`;
@@ -61,18 +61,18 @@ export function serverOf(text: string): string | null {
  * Compiles the templates once per group. The result renders an endpoint's destination, or returns the source of a
  * template that has an unknown variable or yields an invalid address.
  */
-export function destinations({ server, user, auth, keys }: SippOptions): (values: Values) => Destination | string {
+export function compileDestination({ server, user, auth, keys }: SippOptions): (values: TemplateValues) => SippDestination | string {
   const address = compileTemplate(server);
-  const written: (readonly [flags: readonly string[], text: Template])[] = [
+  const templates: (readonly [flags: readonly string[], text: Template])[] = [
     ...(user === undefined ? [] : [[['-s'], compileTemplate(user)] as const]),
     ...(auth === undefined ? [] : [[['-au'], compileTemplate(auth.user)] as const, [['-ap'], compileTemplate(auth.password)] as const]),
     ...Object.entries(keys).map(([name, text]) => [['-key', name], compileTemplate(text)] as const),
   ];
   return (values) => {
-    const known = serverOf(address.render(values) ?? '');
+    const known = parseSippServer(address.render(values) ?? '');
     if (known === null) return address.source;
     const args: string[] = [];
-    for (const [flags, template] of written) {
+    for (const [flags, template] of templates) {
       const text = template.render(values);
       if (text === undefined) return template.source;
       args.push(...flags, text);
@@ -82,37 +82,40 @@ export function destinations({ server, user, auth, keys }: SippOptions): (values
 }
 
 /** Returns the call rate for a number of slots. The limits are passed as flags at startup, and through the control port afterwards. */
-export const rateOf = ({ calls }: SippOptions, slots: number): number | null =>
+export const callRateOf = ({ calls }: SippOptions, slots: number): number | null =>
   calls.rate === undefined ? null : Math.round(calls.rate * slots * 1e6) / 1e6;
 
 export function controlCommands(options: SippOptions, slots: number): string[] {
-  const rate = rateOf(options, slots);
+  const rate = callRateOf(options, slots);
   return rate === null ? [`cset users ${slots}`] : [`cset limit ${slots}`, `cset rate ${rate}`];
 }
 
-const given = (flag: string, value: string | number | undefined): string[] => (value === undefined ? [] : [flag, String(value)]);
+const optionalFlag = (flag: string, value: string | number | undefined): string[] => (value === undefined ? [] : [flag, String(value)]);
 
 /**
  * Builds the full command. The server comes last, so that a stray address in `args` cannot replace it. Paths are
  * absolute, because SIPp runs in a separate folder.
  */
-export function commandOf(options: SippOptions, { destination, scenarioFolder, inject, localPort, controlPort, slots }: Launch): string[] {
+export function buildSippCommand(
+  options: SippOptions,
+  { destination, scenarioFolder, inject, localPort, controlPort, slots }: SippLaunch,
+): string[] {
   const { scenario, transport, calls, timeouts, localIp, mediaPort, rtpEcho } = options;
-  const rate = rateOf(options, slots);
+  const rate = callRateOf(options, slots);
   return [
     'sipp',
     ...(isFile(scenario) ? ['-sf', resolve(scenarioFolder, scenario)] : ['-sn', scenario]),
     ...inject.flatMap((path) => ['-inf', path]),
     ...['-t', transport, '-p', String(localPort)],
-    ...given('-i', localIp),
-    ...given('-mi', localIp),
-    ...given('-mp', mediaPort),
+    ...optionalFlag('-i', localIp),
+    ...optionalFlag('-mi', localIp),
+    ...optionalFlag('-mp', mediaPort),
     ...(rtpEcho ? ['-rtp_echo'] : []),
     ...destination.args,
     ...(rate === null ? ['-users', String(slots)] : ['-r', String(rate), '-l', String(slots)]),
-    ...given('-d', calls.length),
-    ...given('-recv_timeout', timeouts.receive),
-    ...given('-send_timeout', timeouts.send),
+    ...optionalFlag('-d', calls.length),
+    ...optionalFlag('-recv_timeout', timeouts.receive),
+    ...optionalFlag('-send_timeout', timeouts.send),
     ...['-nostdin', '-buff_size', String(BUFFER_BYTES), '-cp', String(controlPort), '-ci', CONTROL_HOST],
     ...['-trace_stat', '-stf', STATISTICS_FILE, '-fd', '1', '-trace_rtt', '-rtt_freq', '1'],
     ...['-trace_err', '-error_file', ERRORS_FILE, '-max_log_size', String(ERRORS_BYTES_MAX)],

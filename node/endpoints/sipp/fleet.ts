@@ -5,50 +5,50 @@
 import { createSocket } from 'node:dgram';
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { EndpointContext, GroupContext } from '../endpoint.ts';
-import type { Destination } from './command.ts';
+import type { SippDestination } from './command.ts';
 import type { SippOptions } from './options.ts';
-import type { Outcome } from './outcome.ts';
-import { type Part, type SippProcess, startSipp } from './process.ts';
+import type { SippExitError } from './outcome.ts';
+import { type InjectionPartition, type SippProcess, startSipp } from './process.ts';
 
-export interface Fleet {
+export interface SippProcessPool {
   /** Runs one endpoint's session. Resolves when the endpoint has left. */
-  readonly stay: (context: EndpointContext, destination: Destination) => Promise<void>;
+  readonly runSession: (context: EndpointContext, destination: SippDestination) => Promise<void>;
   /** Reads all statistics. */
   readonly flush: () => void;
   readonly close: () => Promise<void>;
 }
 
-interface Seat {
+interface Slot {
   readonly context: EndpointContext;
-  readonly gone: () => void;
+  readonly release: () => void;
   /** Number of statistics rows when the endpoint left. A later row shows whether its call has ended. */
   leftAtRow: number;
 }
 
-interface Member {
+interface PooledProcess {
   readonly key: string;
   readonly process: SippProcess;
   /** Occupied slots, which set the process's call limit. */
-  readonly seats: Set<Seat>;
+  readonly slots: Set<Slot>;
   /** Endpoints that have left and wait for their call to end. */
-  readonly leaving: Set<Seat>;
+  readonly leaving: Set<Slot>;
   /** Occupied slots that have no answered call yet, in arrival order. */
-  readonly unjoined: Set<Seat>;
+  readonly unjoined: Set<Slot>;
   readonly startedMs: number;
   answered: number;
   /** The process accepts no more endpoints. */
-  isOver: boolean;
+  isClosing: boolean;
 }
 
 /** Endpoints that join or leave within one interval change the call limit in a single step. */
 const POLL_MS = 200;
 /** Fraction of the grace period that SIPp may use to finish its calls before it is killed. */
-const GRACE_SHARE = 0.9;
+const GRACE_FRACTION = 0.9;
 
-export function createFleet(group: GroupContext<SippOptions>): Fleet {
+export function createSippProcessPool(group: GroupContext<SippOptions>): SippProcessPool {
   const { options, clock } = group;
   const control = createSocket('udp4').unref();
-  const members = new Set<Member>();
+  const members = new Set<PooledProcess>();
   let started = 0;
   let timer: NodeJS.Timeout | null = null;
   let isClosed = false;
@@ -56,9 +56,9 @@ export function createFleet(group: GroupContext<SippOptions>): Fleet {
   const poll = (): void => {
     for (const member of members) {
       member.process.poll();
-      settle(member);
+      updateSlots(member);
       if (member.process.rows() > 0 || clock.nowMs() - member.startedMs <= options.startTimeout) continue;
-      endOf(member, {
+      handleExit(member, {
         side: 'generator',
         cause: 'simulator-silent',
         example: `no statistics within ${options.startTimeout} ms of starting`,
@@ -68,11 +68,11 @@ export function createFleet(group: GroupContext<SippOptions>): Fleet {
   };
   /** Calls made by exited processes, per partition of the injection rows. */
   const used = new Map<number, number>();
-  const hire = (destination: Destination, key: string, part: Omit<Part, 'used'>): Member => {
-    const seats = new Set<Seat>();
-    const leaving = new Set<Seat>();
+  const spawnProcess = (destination: SippDestination, key: string, part: Omit<InjectionPartition, 'used'>): PooledProcess => {
+    const slots = new Set<Slot>();
+    const leaving = new Set<Slot>();
     const onFailedCall = (cause: string, answer: string | null): void =>
-      nextOf(seats, leaving)?.context.fail(
+      nextSlot(slots, leaving)?.context.fail(
         cause,
         `${answer === null ? '' : `${answer}, in response to `}a SIPp call to ${destination.server}`,
       );
@@ -80,19 +80,19 @@ export function createFleet(group: GroupContext<SippOptions>): Fleet {
       group,
       destination,
       number: started++,
-      part: { ...part, used: used.get(part.number) ?? 0 },
+      part: { ...part, used: used.get(part.index) ?? 0 },
       control,
-      slots: () => seats.size,
+      slots: () => slots.size,
       onFailedCall,
     });
     const startedMs = clock.nowMs();
-    const member: Member = { key, process, seats, leaving, unjoined: new Set(), startedMs, answered: 0, isOver: false };
+    const member: PooledProcess = { key, process, slots, leaving, unjoined: new Set(), startedMs, answered: 0, isClosing: false };
     members.add(member);
     timer ??= setInterval(poll, POLL_MS);
     process.ended.then((outcome) => {
-      settle(member);
-      used.set(part.number, (used.get(part.number) ?? 0) + process.begun());
-      endOf(member, outcome);
+      updateSlots(member);
+      used.set(part.index, (used.get(part.index) ?? 0) + process.started());
+      handleExit(member, outcome);
       members.delete(member);
       if (members.size > 0 || timer === null) return;
       clearInterval(timer);
@@ -101,11 +101,12 @@ export function createFleet(group: GroupContext<SippOptions>): Fleet {
     return member;
   };
   return {
-    stay(context, destination) {
-      const part = partFor(options, context);
-      const key = JSON.stringify([destination, part.number]);
-      const isFree = (member: Member): boolean => !member.isOver && member.key === key && member.seats.size < options.endpointsPerProcess;
-      return sit([...members].find(isFree) ?? hire(destination, key, part), context, clock);
+    runSession(context, destination) {
+      const part = partitionFor(options, context);
+      const key = JSON.stringify([destination, part.index]);
+      const isFree = (member: PooledProcess): boolean =>
+        !member.isClosing && member.key === key && member.slots.size < options.endpointsPerProcess;
+      return occupySlot([...members].find(isFree) ?? spawnProcess(destination, key, part), context, clock);
     },
     flush: poll,
     async close() {
@@ -119,79 +120,82 @@ export function createFleet(group: GroupContext<SippOptions>): Fleet {
 }
 
 /** Returns the partition of injection rows for this endpoint and the others in its process. */
-function partFor({ inject, endpointsPerProcess }: SippOptions, { endpointIndex, share }: EndpointContext): Omit<Part, 'used'> {
-  if (inject.length === 0) return { number: 0, of: 1 };
-  const { stripe, stripes, endpointsMax } = share;
+function partitionFor(
+  { inject, endpointsPerProcess }: SippOptions,
+  { endpointIndex, partition }: EndpointContext,
+): Omit<InjectionPartition, 'used'> {
+  if (inject.length === 0) return { index: 0, count: 1 };
+  const { stripe, stripes, endpointsMax } = partition;
   const processes = Math.max(1, Math.ceil(endpointsMax / endpointsPerProcess));
-  const place = Math.floor(Math.floor(endpointIndex / stripes) / endpointsPerProcess) % processes;
-  return { number: stripe + stripes * place, of: stripes * processes };
+  const processIndex = Math.floor(Math.floor(endpointIndex / stripes) / endpointsPerProcess) % processes;
+  return { index: stripe + stripes * processIndex, count: stripes * processes };
 }
 
-function sit(member: Member, context: EndpointContext, clock: Clock): Promise<void> {
-  const { process, seats, leaving, unjoined } = member;
+function occupySlot(member: PooledProcess, context: EndpointContext, clock: Clock): Promise<void> {
+  const { process, slots, leaving, unjoined } = member;
   const { signal } = context;
   return new Promise((resolve) => {
     let deadline: TimerEntry | null = null;
-    const gone = (): void => {
-      for (const set of [seats, leaving, unjoined]) set.delete(seat);
+    const release = (): void => {
+      for (const set of [slots, leaving, unjoined]) set.delete(slot);
       signal.removeEventListener('abort', leave);
       if (deadline !== null) clock.cancel(deadline);
       resolve();
     };
-    const seat: Seat = { context, gone, leftAtRow: 0 };
+    const slot: Slot = { context, release, leftAtRow: 0 };
     const leave = (): void => {
-      seats.delete(seat);
-      unjoined.delete(seat);
-      const isLast = seats.size === 0;
-      if (isLast) member.isOver = true;
+      slots.delete(slot);
+      unjoined.delete(slot);
+      const isLast = slots.size === 0;
+      if (isLast) member.isClosing = true;
       if (signal.reason === 'now') {
         if (isLast && leaving.size === 0) process.kill();
         else if (isLast) process.finish();
-        return gone();
+        return release();
       }
-      leaving.add(seat);
-      seat.leftAtRow = process.rows();
+      leaving.add(slot);
+      slot.leftAtRow = process.rows();
       if (isLast) process.finish();
-      deadline = clock.at(clock.nowMs() + context.graceMs * GRACE_SHARE, () => {
+      deadline = clock.at(clock.nowMs() + context.graceMs * GRACE_FRACTION, () => {
         // The last endpoint stays until the process has exited.
-        if (seats.size === 0 && leaving.size === 1) process.kill();
-        else gone();
+        if (slots.size === 0 && leaving.size === 1) process.kill();
+        else release();
       });
     };
-    seats.add(seat);
-    unjoined.add(seat);
+    slots.add(slot);
+    unjoined.add(slot);
     signal.addEventListener('abort', leave, { once: true });
   });
 }
 
 /** Picks the endpoint that reports a failed call, round robin, because calls are not tied to endpoints. */
-function nextOf(seats: Set<Seat>, leaving: Set<Seat>): Seat | undefined {
-  const [first] = seats;
+function nextSlot(slots: Set<Slot>, leaving: Set<Slot>): Slot | undefined {
+  const [first] = slots;
   if (first === undefined) return leaving.values().next().value;
-  seats.delete(first);
-  seats.add(first);
+  slots.delete(first);
+  slots.add(first);
   return first;
 }
 
 /** Marks one endpoint as joined per answered call. Releases leaving endpoints once the active calls no longer exceed the occupied slots. */
-function settle(member: Member): void {
-  const { process, seats, leaving, unjoined } = member;
+function updateSlots(member: PooledProcess): void {
+  const { process, slots, leaving, unjoined } = member;
   const answers = process.answered() - member.answered;
   member.answered += answers;
-  for (const seat of [...unjoined].slice(0, answers)) {
-    unjoined.delete(seat);
-    seat.context.joined();
+  for (const slot of [...unjoined].slice(0, answers)) {
+    unjoined.delete(slot);
+    slot.context.joined();
   }
-  if (process.active() > seats.size) return;
+  if (process.active() > slots.size) return;
   // Skips the next row, which may have been written before the endpoint left.
-  for (const seat of leaving) if (seats.size > 0 && process.rows() > seat.leftAtRow + 1) seat.gone();
+  for (const slot of leaving) if (slots.size > 0 && process.rows() > slot.leftAtRow + 1) slot.release();
 }
 
-function endOf(member: Member, outcome: Outcome | null): void {
-  member.isOver = true;
-  for (const { context, gone } of [...member.seats, ...member.leaving]) {
+function handleExit(member: PooledProcess, outcome: SippExitError | null): void {
+  member.isClosing = true;
+  for (const { context, release } of [...member.slots, ...member.leaving]) {
     if (outcome?.side === 'target') context.fail(outcome.cause, outcome.example);
-    else if (outcome !== null) context.broken(outcome.cause, outcome.example);
-    gone();
+    else if (outcome !== null) context.reportGeneratorError(outcome.cause, outcome.example);
+    release();
   }
 }

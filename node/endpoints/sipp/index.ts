@@ -3,25 +3,25 @@
 // one process. statistics.ts reads SIPp's measurements, and outcome.ts interprets its exit.
 
 import type { Problem } from '../../base/errors.ts';
-import { mediaProblems, needsOf } from '../../programs/sipp-scenario.ts';
-import type { EndpointContext, EndpointFactory, EndpointType, GroupContext, MachineFacts } from '../endpoint.ts';
-import { destinations, refusalOf, serverOf } from './command.ts';
-import { createFleet } from './fleet.ts';
-import { readInjection, widthOf } from './injection.ts';
+import { mediaProblems, sippRequirementsOf } from '../../programs/sipp-scenario.ts';
+import type { EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../endpoint.ts';
+import { compileDestination, parseSippServer, reservedFlagReason } from './command.ts';
+import { createSippProcessPool } from './fleet.ts';
+import { fieldCountOf, readInjection } from './injection.ts';
 import { sippMetrics } from './metrics.ts';
-import { isFile, optionsShape, type SippOptions } from './options.ts';
+import { isFile, optionsSchema, type SippOptions } from './options.ts';
 
 /** Built-in SIPp scenarios that place calls. The others wait for calls or are halves of a third-party call. */
 const BUILT_IN = ['uac', 'regexp', 'branchc'];
 
-function check(options: SippOptions, facts: MachineFacts): Problem[] {
+function check(options: SippOptions, facts: ValidationEnvironment): Problem[] {
   const problems: Problem[] = [];
   const { server, scenario, inject, args } = options;
   if (!facts.commandExists('sipp')) {
     const hint = 'apt-get install sip-tester, or quilt-swarm doctor --install';
     problems.push({ code: 'QUILT_SIPP_MISSING', message: 'sipp is not installed on this machine', hint });
   }
-  if (!server.includes('${') && serverOf(server) === null) {
+  if (!server.includes('${') && parseSippServer(server) === null) {
     problems.push({
       code: 'QUILT_SIPP_SERVER',
       message: `invalid server address: ${server}`,
@@ -44,14 +44,14 @@ function check(options: SippOptions, facts: MachineFacts): Problem[] {
   const widths = inject.map((path, index) => {
     const bytes = facts.fileExists(path) ? facts.read(path) : null;
     const read = bytes?.ok === true ? readInjection(bytes.value) : bytes;
-    if (read?.ok === true) return widthOf(read.value);
+    if (read?.ok === true) return fieldCountOf(read.value);
     if (read !== null)
       problems.push(...read.problems.map((problem) => ({ ...problem, message: `${path} ${problem.message}`, key: `inject[${index}]` })));
     return null;
   });
   if (isFile(scenario) && facts.fileExists(scenario)) problems.push(...scenarioProblems(options, widths[0], facts));
   args.forEach((argument, index) => {
-    const reason = refusalOf(argument);
+    const reason = reservedFlagReason(argument);
     if (reason === undefined) return;
     problems.push({
       code: 'QUILT_SIPP_ARGUMENT',
@@ -64,16 +64,16 @@ function check(options: SippOptions, facts: MachineFacts): Problem[] {
 }
 
 /** `width` is the number of fields in the first injection file: undefined if there is no such file, null if it is unreadable. */
-function scenarioProblems({ scenario, inject }: SippOptions, width: number | null | undefined, facts: MachineFacts): Problem[] {
+function scenarioProblems({ scenario, inject }: SippOptions, width: number | null | undefined, facts: ValidationEnvironment): Problem[] {
   const problems = mediaProblems(scenario, facts, 'scenario');
   const bytes = facts.read(scenario);
-  const needs = bytes.ok ? needsOf(bytes.value) : bytes;
+  const needs = bytes.ok ? sippRequirementsOf(bytes.value) : bytes;
   if (!needs.ok) return problems;
-  const { isWaiting, fields } = needs.value;
+  const { isServer, fields } = needs.value;
   const add = (code: Problem['code'], message: string, hint: string): void => {
     problems.push({ code, message: `${scenario} ${message}`, hint, key: 'scenario' });
   };
-  if (isWaiting)
+  if (isServer)
     add(
       'QUILT_SIPP_SCENARIO',
       'waits for calls instead of placing them',
@@ -92,7 +92,7 @@ function scenarioProblems({ scenario, inject }: SippOptions, width: number | nul
 }
 
 /** A template is returned unrendered. Its possible values must be listed under the scenario's `targets`. */
-const targetOf = (server: string): string => serverOf(server) ?? server;
+const targetOf = (server: string): string => parseSippServer(server) ?? server;
 
 /** Measured through a proxy: 0.11 s of CPU per 1,000 calls, and 0.7 millicores per RTP stream or echo. */
 const MILLICORES_PER_CALL = 0.11;
@@ -109,26 +109,27 @@ function costMillicores({ calls, scenario, rtpEcho }: SippOptions): number {
 async function prepare(group: GroupContext<SippOptions>): Promise<EndpointFactory> {
   const { server } = group.options;
   if (!server.includes('${')) group.admitTarget(targetOf(server));
-  const destinationFor = destinations(group.options);
-  const fleet = createFleet(group);
-  const live = async (context: EndpointContext): Promise<void> => {
+  const destinationFor = compileDestination(group.options);
+  const pool = createSippProcessPool(group);
+  const runSession = async (context: EndpointContext): Promise<void> => {
     if (context.signal.aborted) return;
     const destination = destinationFor(context.values);
-    if (typeof destination === 'string') return context.broken('invalid-request', `cannot render a valid value from ${destination}`);
+    if (typeof destination === 'string')
+      return context.reportGeneratorError('invalid-request', `cannot render a valid value from ${destination}`);
     try {
       group.admitTarget(destination.server);
     } catch (error) {
-      return context.broken('target-refused', (error as Error).message);
+      return context.reportGeneratorError('target-refused', (error as Error).message);
     }
-    await fleet.stay(context, destination);
+    await pool.runSession(context, destination);
   };
-  return { create: (context) => ({ run: () => live(context) }), flush: fleet.flush, close: fleet.close };
+  return { create: (context) => ({ run: () => runSession(context) }), flush: pool.flush, close: pool.close };
 }
 
 export const endpointType: EndpointType<SippOptions> = {
   type: 'sipp',
   summary: "SIPp calls from your XML scenario and injection files, with SIPp's statistics as metrics",
-  options: optionsShape,
+  options: optionsSchema,
   check,
   targets: ({ server }) => [targetOf(server)],
   metrics: sippMetrics,

@@ -6,7 +6,7 @@ import { readCsv, sniffCsv } from '../../../scenarios/csv.ts';
 import { decodeText, withLineFeeds } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 
-export interface Injection {
+export interface InjectionFile {
   /** SIPp's row order: SEQUENTIAL, RANDOM or USER, with its options. */
   readonly order: string;
   readonly rows: readonly string[];
@@ -15,7 +15,7 @@ export interface Injection {
 const ORDERS = /^(SEQUENTIAL|RANDOM|USER)\b/;
 
 /** Parses an injection file. A spreadsheet may have quoted the first line or padded it with empty fields. */
-export function readInjection(bytes: Uint8Array): Result<Injection> {
+export function readInjection(bytes: Uint8Array): Result<InjectionFile> {
   const decoded = decodeText(bytes);
   if (!decoded.ok) return decoded;
   const lines = withLineFeeds(decoded.value.text).split('\n');
@@ -38,15 +38,15 @@ export function readInjection(bytes: Uint8Array): Result<Injection> {
 }
 
 /** Returns the number of fields in the widest row. */
-export const widthOf = ({ rows }: Injection): number => rows.reduce((most, row) => Math.max(most, row.split(';').length), 0);
+export const fieldCountOf = ({ rows }: InjectionFile): number => rows.reduce((most, row) => Math.max(most, row.split(';').length), 0);
 
 /** Converts CSV rows to SIPp's semicolon format. A single-column list is unchanged. Returns null if a field contains a semicolon. */
 function withSemicolons(text: string): string[] | null {
   const bytes = Buffer.from(text);
   const grid = readCsv(bytes, sniffCsv(bytes).separator);
   if (!grid.ok) return text.split('\n');
-  const { height, widthOf, cell } = grid.value;
-  const rows = Array.from({ length: height }, (_, row) => Array.from({ length: widthOf(row) }, (__, column) => cell(row, column)));
+  const { height, widthOf: fieldCountOf, cell } = grid.value;
+  const rows = Array.from({ length: height }, (_, row) => Array.from({ length: fieldCountOf(row) }, (__, column) => cell(row, column)));
   return rows.flat().some((field) => field.includes(';')) ? null : rows.map((fields) => fields.join(';'));
 }
 
@@ -54,7 +54,7 @@ function withSemicolons(text: string): string[] | null {
  * Returns the file for one partition, rotated past the first `used` rows. With fewer rows than partitions, some share a
  * row, because every process needs one.
  */
-export function partOf({ order, rows }: Injection, part: number, parts: number, used: number): string {
+export function renderInjectionPartition({ order, rows }: InjectionFile, part: number, parts: number, used: number): string {
   // PRINTF rows are templates from which SIPp generates the numbered rows, so every partition needs all of them.
   const isPrinted = /PRINTF/i.test(order);
   const own = isPrinted ? rows : rows.filter((_, at) => at % parts === part);

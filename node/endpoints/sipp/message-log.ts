@@ -2,20 +2,20 @@
 
 import type { Trace, TraceDirection } from '../../base/trace.ts';
 import { traceSipText } from '../../sip/trace.ts';
-import { createTail, type Tail } from './tail.ts';
+import { createFileTail, type FileTail } from './tail.ts';
 
 export const MESSAGES_FILE = 'messages.log';
 
 const SEPARATOR = /^-{20,}/;
 const HEADING = /^\w+ message (sent|received)/;
 
-export interface MessageLog extends Pick<Tail, 'close'> {
+export interface MessageLog extends Pick<FileTail, 'close'> {
   /** Reports the messages that SIPp has written since the previous call. */
   readonly read: () => void;
 }
 
 export function openMessageLog(path: string, trace: Trace): MessageLog {
-  const tail = createTail(path);
+  const tail = createFileTail(path);
   let direction: TraceDirection | null = null;
   let lines: string[] = [];
   const report = (): void => {

@@ -2,15 +2,15 @@
 // rate. Other SIPp features are available through `args`, except for the flags that command.ts reserves.
 
 import { z } from 'zod';
-import { durationShape } from '../../plan/option-shapes.ts';
+import { durationSchema } from '../../plan/option-shapes.ts';
 
 /** Files must be written as ./relative/paths, so that they are distributed with the scenario. */
-const fileShape = z.string().regex(/^\.{1,2}\/./, 'expected ./file, relative to the scenario');
+const fileSchema = z.string().regex(/^\.{1,2}\/./, 'expected ./file, relative to the scenario');
 
-export const optionsShape = z.strictObject({
+export const optionsSchema = z.strictObject({
   server: z.string().min(1).describe('HOST or HOST:PORT that SIPp calls. Default port: 5060.'),
   scenario: z.string().min(1).default('uac').describe('./file.xml, or a built-in SIPp scenario: uac, regexp, branchc.'),
-  inject: z.array(fileShape).max(20).default([]).describe('CSV injection files (./file.csv) that supply [field0] and so on (-inf).'),
+  inject: z.array(fileSchema).max(20).default([]).describe('CSV injection files (./file.csv) that supply [field0] and so on (-inf).'),
   transport: z
     .enum(['u1', 'un', 't1', 'tn', 'l1', 'ln'])
     .default('u1')
@@ -29,11 +29,11 @@ export const optionsShape = z.strictObject({
         .max(10_000)
         .optional()
         .describe('Calls per second for each endpoint. If omitted, each call starts when the previous one ends.'),
-      length: durationShape.optional().describe('Duration of pauses that do not specify one (-d).'),
+      length: durationSchema.optional().describe('Duration of pauses that do not specify one (-d).'),
     })
     .prefault({}),
   timeouts: z
-    .strictObject({ receive: durationShape.optional(), send: durationShape.optional() })
+    .strictObject({ receive: durationSchema.optional(), send: durationSchema.optional() })
     .prefault({})
     .describe('Timeouts for each expected and each sent message (-recv_timeout, -send_timeout).'),
   localIp: z.string().min(1).optional().describe('Local address in Via, Contact and SDP (-i, -mi).'),
@@ -41,9 +41,9 @@ export const optionsShape = z.strictObject({
   rtpEcho: z.boolean().default(false).describe('Send received RTP back (-rtp_echo).'),
   args: z.array(z.string()).max(100).default([]).describe('Additional SIPp arguments, passed unchanged.'),
   endpointsPerProcess: z.int().min(1).max(10_000).default(100),
-  startTimeout: durationShape.default(10_000).describe('Maximum time from process start to the first statistics.'),
+  startTimeout: durationSchema.default(10_000).describe('Maximum time from process start to the first statistics.'),
 });
 
-export type SippOptions = z.output<typeof optionsShape>;
+export type SippOptions = z.output<typeof optionsSchema>;
 
 export const isFile = (path: string): boolean => path.startsWith('./') || path.startsWith('../');

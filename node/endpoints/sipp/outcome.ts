@@ -4,15 +4,15 @@
 
 import type { ProgramEnd } from '../../programs/program.ts';
 
-export interface Outcome {
+export interface SippExitError {
   readonly side: 'target' | 'generator';
   readonly cause: string;
   readonly example: string;
 }
 
-export interface LastState {
+export interface SippFinalState {
   /** The process was asked to quit. */
-  readonly isAsked: boolean;
+  readonly isQuitRequested: boolean;
   readonly failedCalls: number;
   /** The first error on stderr, or '' if there is none. */
   readonly error: string;
@@ -27,14 +27,14 @@ const NETWORK: readonly (readonly [RegExp, string])[] = [
   [/unknown remote host/i, 'dns'],
 ];
 /** Exit codes of SIPp 3.6.1: all calls succeeded, a call failed, exit on command, exit without any call. */
-const ENDS_IN_ORDER = new Set([0, 1, 97, 99]);
+const NORMAL_EXIT_CODES = new Set([0, 1, 97, 99]);
 
 /** Returns null for a normal exit. Not called for a process that was killed deliberately. */
-export function outcomeOf(end: ProgramEnd, { isAsked, failedCalls, error }: LastState): Outcome | null {
-  if (!end.isStarted) return { side: 'generator', cause: 'simulator-not-started', example: end.how };
+export function classifySippExit(end: ProgramEnd, { isQuitRequested, failedCalls, error }: SippFinalState): SippExitError | null {
+  if (!end.isStarted) return { side: 'generator', cause: 'simulator-not-started', example: end.description };
   const { code } = end;
-  if (code === 0 || (code === 1 && failedCalls > 0) || (isAsked && ENDS_IN_ORDER.has(code ?? -1) && error === '')) return null;
-  const example = error === '' ? `sipp ended: ${end.how}` : `${error} (${end.how})`;
+  if (code === 0 || (code === 1 && failedCalls > 0) || (isQuitRequested && NORMAL_EXIT_CODES.has(code ?? -1) && error === '')) return null;
+  const example = error === '' ? `sipp ended: ${end.description}` : `${error} (${end.description})`;
   if (EXHAUSTED.test(error)) return { side: 'generator', cause: 'sockets-exhausted', example };
   const network = NETWORK.find(([pattern]) => pattern.test(error));
   if (code === 255 && network !== undefined) return { side: 'target', cause: network[1], example };

@@ -5,25 +5,25 @@ import type { Socket } from 'node:dgram';
 import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { type ProgramEnd, startProgram } from '../../programs/program.ts';
-import { plainXml } from '../../programs/sipp-scenario.ts';
+import { normalizeSippXml } from '../../programs/sipp-scenario.ts';
 import type { GroupContext } from '../endpoint.ts';
 import {
+  buildSippCommand,
   CONTROL_HOST,
-  commandOf,
+  callRateOf,
   controlCommands,
-  type Destination,
   ERRORS_FILE,
-  type Launch,
-  rateOf,
+  type SippDestination,
+  type SippLaunch,
   STATISTICS_FILE,
 } from './command.ts';
-import { partOf, readInjection } from './injection.ts';
+import { readInjection, renderInjectionPartition } from './injection.ts';
 import { MESSAGES_FILE, type MessageLog, openMessageLog } from './message-log.ts';
 import { isFile, type SippOptions } from './options.ts';
-import { firstErrorIn, type Outcome, outcomeOf } from './outcome.ts';
+import { classifySippExit, firstErrorIn, type SippExitError } from './outcome.ts';
 import { freePort } from './ports.ts';
-import { createStatistics } from './statistics.ts';
-import { createTail, type Tail } from './tail.ts';
+import { createSippStatistics } from './statistics.ts';
+import { createFileTail, type FileTail } from './tail.ts';
 
 export interface SippProcess {
   /** Reads new output and sends pending commands. Call it a few times per second. */
@@ -35,39 +35,39 @@ export interface SippProcess {
   readonly rows: () => number;
   readonly answered: () => number;
   /** Number of calls started. */
-  readonly begun: () => number;
+  readonly started: () => number;
   readonly active: () => number;
   /** Resolves after the process has exited and its output is read, with the error if any. Never rejects. */
-  readonly ended: Promise<Outcome | null>;
+  readonly ended: Promise<SippExitError | null>;
 }
 
-export interface Part {
-  readonly number: number;
-  readonly of: number;
+export interface InjectionPartition {
+  readonly index: number;
+  readonly count: number;
   /** Calls made by earlier processes with this partition. */
   readonly used: number;
 }
 
 export interface SippProcessInit {
   readonly group: GroupContext<SippOptions>;
-  readonly destination: Destination;
+  readonly destination: SippDestination;
   readonly number: number;
   /** The process's partition of the injection rows. */
-  readonly part: Part;
+  readonly part: InjectionPartition;
   readonly control: Socket;
   /** Returns the current limit of concurrent calls. */
   readonly slots: () => number;
   /** `response` is the target's last unexpected response, such as `503 Service Unavailable`. */
-  readonly onFailedCall: (cause: string, answer: string | null) => void;
+  readonly onFailedCall: (cause: string, response: string | null) => void;
 }
 
-const UNEXPECTED_ANSWER = /received 'SIP\/2\.0 (\d{3} ?[^'\r]*)/;
+const UNEXPECTED_RESPONSE = /received 'SIP\/2\.0 (\d{3} ?[^'\r]*)/;
 const STDERR_BYTES_MAX = 1_000_000;
 
 export function startSipp(init: SippProcessInit): SippProcess {
   const { options, recorder, trace } = init.group;
-  let answer: string | null = null;
-  const statistics = createStatistics(recorder, (cause) => init.onFailedCall(cause, cause === 'unexpected-message' ? answer : null));
+  let response: string | null = null;
+  const statistics = createSippStatistics(recorder, (cause) => init.onFailedCall(cause, cause === 'unexpected-message' ? response : null));
   let files: Files | null = null;
   let messages: MessageLog | null = null;
   let controlPort = 0;
@@ -78,7 +78,7 @@ export function startSipp(init: SippProcessInit): SippProcess {
   let rows = 0;
   let sentSlots = 0;
 
-  const say = (command: string): void => {
+  const sendCommand = (command: string): void => {
     // A lost command is detected in the next statistics row and sent again.
     init.control.send(command, controlPort, CONTROL_HOST, () => {});
   };
@@ -86,7 +86,7 @@ export function startSipp(init: SippProcessInit): SippProcess {
     let isRow = false;
     messages?.read();
     files?.errors.read((line) => {
-      answer = UNEXPECTED_ANSWER.exec(line)?.[1] ?? answer;
+      response = UNEXPECTED_RESPONSE.exec(line)?.[1] ?? response;
     });
     files?.statistics.read((line) => {
       if (!statistics.row(line)) return;
@@ -96,30 +96,35 @@ export function startSipp(init: SippProcessInit): SippProcess {
     files?.responseTimes()?.read(statistics.responseTime);
     // SIPp reports its current number of users, or its rate, as the target.
     const slots = init.slots();
-    if (isRow && !isFinishing && statistics.target() !== (rateOf(options, slots) ?? slots)) sentSlots = 0;
+    if (isRow && !isFinishing && statistics.target() !== (callRateOf(options, slots) ?? slots)) sentSlots = 0;
   };
-  const steer = (): void => {
+  const syncLimits = (): void => {
     if (rows === 0 || isQuitSent) return;
     if (isFinishing) {
       // Sent only once, because a second `q` would abort the calls. The control port is open by then, and loopback does
       // not lose a single datagram.
       isQuitSent = true;
-      say('q');
+      sendCommand('q');
       return;
     }
     const slots = init.slots();
     if (slots === sentSlots) return;
     sentSlots = slots;
-    for (const command of controlCommands(options, slots)) say(command);
+    for (const command of controlCommands(options, slots)) sendCommand(command);
   };
-  const live = async (): Promise<Outcome | null> => {
+  const runProcess = async (): Promise<SippExitError | null> => {
     const launch = await prepareLaunch(init);
     if (isKilled) return null;
     controlPort = launch.controlPort;
     files = openFiles(launch.folder);
     const slots = Math.max(1, init.slots());
     sentSlots = slots;
-    const command = commandOf(options, { ...launch, destination: init.destination, scenarioFolder: init.group.scenarioFolder, slots });
+    const command = buildSippCommand(options, {
+      ...launch,
+      destination: init.destination,
+      scenarioFolder: init.group.scenarioFolder,
+      slots,
+    });
     if (trace !== undefined) {
       messages = openMessageLog(join(launch.folder, MESSAGES_FILE), trace);
       command.splice(-1, 0, '-trace_msg', '-message_file', MESSAGES_FILE);
@@ -131,10 +136,13 @@ export function startSipp(init: SippProcessInit): SippProcess {
     read();
     const error = firstErrorIn(files.stderr());
     const failedCalls = statistics.failed();
-    return isKilled ? null : outcomeOf(end, { isAsked: isFinishing, failedCalls, error });
+    return isKilled ? null : classifySippExit(end, { isQuitRequested: isFinishing, failedCalls, error });
   };
-  const ended = live()
-    .catch((error: Error): Outcome => outcomeOf(notStarted(error), { isAsked: false, failedCalls: 0, error: '' }) as Outcome)
+  const ended = runProcess()
+    .catch(
+      (error: Error): SippExitError =>
+        classifySippExit(notStarted(error), { isQuitRequested: false, failedCalls: 0, error: '' }) as SippExitError,
+    )
     .finally(() => {
       statistics.close();
       files?.close();
@@ -143,7 +151,7 @@ export function startSipp(init: SippProcessInit): SippProcess {
   return {
     poll() {
       read();
-      steer();
+      syncLimits();
     },
     finish() {
       isFinishing = true;
@@ -154,19 +162,19 @@ export function startSipp(init: SippProcessInit): SippProcess {
     },
     rows: () => rows,
     answered: statistics.answered,
-    begun: statistics.begun,
+    started: statistics.started,
     active: statistics.active,
     ended,
   };
 }
 
-const notStarted = ({ message }: Error): ProgramEnd => ({ isStarted: false, code: null, how: message });
+const notStarted = ({ message }: Error): ProgramEnd => ({ isStarted: false, code: null, description: message });
 
 async function prepareLaunch({
   group,
   number,
   part,
-}: SippProcessInit): Promise<Pick<Launch, 'inject' | 'controlPort' | 'localPort'> & { folder: string }> {
+}: SippProcessInit): Promise<Pick<SippLaunch, 'inject' | 'controlPort' | 'localPort'> & { folder: string }> {
   const { transport, localIp, scenario, inject } = group.options;
   const [controlPort, localPort] = await Promise.all([
     freePort('udp', CONTROL_HOST),
@@ -174,11 +182,11 @@ async function prepareLaunch({
   ]);
   // SIPp runs in this folder and resolves paths against it.
   const folder = resolve(mkdtempSync(join(group.workFolder, `sipp-${group.group}-${number}-`)));
-  if (isFile(scenario)) mendScenario(join(group.scenarioFolder, scenario));
+  if (isFile(scenario)) normalizeScenario(join(group.scenarioFolder, scenario));
   const parts = inject.map((path, index) => {
     const read = readInjection(readFileSync(join(group.scenarioFolder, path)));
     if (!read.ok) throw new Error(`${path} ${read.problems[0]?.message}`);
-    const rows = partOf(read.value, part.number, part.of, part.used);
+    const rows = renderInjectionPartition(read.value, part.index, part.count, part.used);
     const own = join(folder, `inject-${index}.csv`);
     writeFileSync(own, rows);
     return own;
@@ -187,8 +195,8 @@ async function prepareLaunch({
 }
 
 /** Normalizes the XML file in place, because media files are resolved relative to it. The file is this node's private copy. */
-function mendScenario(path: string): void {
-  const plain = plainXml(readFileSync(path));
+function normalizeScenario(path: string): void {
+  const plain = normalizeSippXml(readFileSync(path));
   if (plain === null) return;
   const next = `${path}.${process.pid}`;
   writeFileSync(next, plain);
@@ -196,21 +204,21 @@ function mendScenario(path: string): void {
 }
 
 interface Files {
-  readonly statistics: Tail;
-  readonly errors: Tail;
+  readonly statistics: FileTail;
+  readonly errors: FileTail;
   /** SIPp names this file after the scenario and its PID. Returns null until it exists. */
-  readonly responseTimes: () => Tail | null;
+  readonly responseTimes: () => FileTail | null;
   readonly stderrPath: string;
   readonly stderr: () => string;
   readonly close: () => void;
 }
 
 function openFiles(folder: string): Files {
-  const statistics = createTail(join(folder, STATISTICS_FILE));
-  const errors = createTail(join(folder, ERRORS_FILE));
+  const statistics = createFileTail(join(folder, STATISTICS_FILE));
+  const errors = createFileTail(join(folder, ERRORS_FILE));
   const stderrPath = join(folder, 'stderr.log');
   let responsePath: string | null = null;
-  let responseTimes: Tail | null = null;
+  let responseTimes: FileTail | null = null;
   return {
     statistics,
     errors,
@@ -220,7 +228,7 @@ function openFiles(folder: string): Files {
       const found = readdirSync(folder).find((name) => name.endsWith('_rtt.csv'));
       if (found === undefined) return null;
       responsePath = join(folder, found);
-      responseTimes = createTail(responsePath);
+      responseTimes = createFileTail(responsePath);
       return responseTimes;
     },
     stderr: () => (readdirSync(folder).includes('stderr.log') ? readFileSync(stderrPath, 'latin1') : ''),

@@ -28,14 +28,14 @@ const UNEXPECTED = ['OutOfCallMsgs', 'DeadCallMsgs', 'FailedUnexpectedMessage'];
 /** Maximum number of response timers tagged by name. Any others are tagged 'other'. */
 const TIMERS_MAX = 20;
 
-export interface Statistics {
+export interface SippStatistics {
   /** Reads a line of the statistics file. Returns true if it was a data row. */
   readonly row: (line: string) => boolean;
   /** Reads a line of the response time file. */
   readonly responseTime: (line: string) => void;
   /** Number of answered calls: those that recorded a response time or completed. */
   readonly answered: () => number;
-  readonly begun: () => number;
+  readonly started: () => number;
   readonly failed: () => number;
   readonly active: () => number;
   /** SIPp's number of users, or its rate. */
@@ -44,7 +44,7 @@ export interface Statistics {
   readonly close: () => void;
 }
 
-export function createStatistics(recorder: Recorder, onFailed: (cause: string) => void): Statistics {
+export function createSippStatistics(recorder: Recorder, onFailed: (cause: string) => void): SippStatistics {
   const calls = recorder.counter('sipp_calls');
   const succeeded = recorder.counter('sipp_calls_succeeded');
   const retransmissions = recorder.counter('sipp_retransmissions');
@@ -63,32 +63,32 @@ export function createStatistics(recorder: Recorder, onFailed: (cause: string) =
     for (let index = 0; index < count; index++) onFailed(cause);
   };
   const record = (cell: (column: string) => string): void => {
-    const more = (column: string): number => {
+    const delta = (column: string): number => {
       const total = Number(cell(column)) || 0;
       const grown = Math.max(0, total - (before.get(column) ?? 0));
       before.set(column, total);
       return grown;
     };
-    calls.add(more('TotalCallCreated'));
-    const good = more('SuccessfulCall(C)');
+    calls.add(delta('TotalCallCreated'));
+    const good = delta('SuccessfulCall(C)');
     succeeded.add(good);
-    retransmissions.add(more('Retransmissions(C)'));
-    const bad = more('FailedCall(C)');
+    retransmissions.add(delta('Retransmissions(C)'));
+    const bad = delta('FailedCall(C)');
     // An unexpected message that ends its call counts as both a message and a failed call. Each column is read only
     // once, because `delta` is stateful.
-    let odd = 0;
+    let unexpectedCount = 0;
     let explained = 0;
     for (const name of new Set([...UNEXPECTED, ...Object.keys(CAUSES)])) {
-      const count = more(`${name}(C)`);
-      if (UNEXPECTED.includes(name)) odd += count;
+      const count = delta(`${name}(C)`);
+      if (UNEXPECTED.includes(name)) unexpectedCount += count;
       const cause = CAUSES[name];
       if (cause === undefined) continue;
       explained += count;
       fail(cause, count);
     }
-    unexpected.add(odd);
+    unexpected.add(unexpectedCount);
     fail('other', bad - explained);
-    const meanMs = durationMs(cell('CallLength(P)'));
+    const meanMs = parseSippDurationMs(cell('CallLength(P)'));
     if (meanMs !== null) for (let index = 0; index < good + bad; index++) lengths.record(meanMs);
     const now = Number(cell('CurrentCall')) || 0;
     active.add(now - current);
@@ -109,7 +109,7 @@ export function createStatistics(recorder: Recorder, onFailed: (cause: string) =
     },
     responseTime: responses.line,
     answered: () => Math.max(before.get('SuccessfulCall(C)') ?? 0, responses.most()),
-    begun: () => before.get('TotalCallCreated') ?? 0,
+    started: () => before.get('TotalCallCreated') ?? 0,
     failed: () => before.get('FailedCall(C)') ?? 0,
     active: () => current,
     target: () => target,
@@ -145,7 +145,7 @@ function createResponseTimes(recorder: Recorder): { line: (line: string) => void
 }
 
 /** Converts 'hh:mm:ss:uuuuuu' to milliseconds. */
-export function durationMs(text: string): number | null {
+export function parseSippDurationMs(text: string): number | null {
   const match = /^(\d+):(\d\d):(\d\d):(\d{6})$/.exec(text);
   if (match === null) return null;
   const [, hours, minutes, seconds, micros] = match.map(Number);

@@ -3,7 +3,7 @@
 
 import { closeSync, openSync, readSync } from 'node:fs';
 
-export interface Tail {
+export interface FileTail {
   readonly read: (onLine: (line: string) => void) => void;
   readonly close: () => void;
 }
@@ -14,7 +14,7 @@ const chunk = Buffer.allocUnsafe(64 * 1024);
 const LINE_CHARACTERS_MAX = 64 * 1024;
 
 /** The file need not exist yet. */
-export function createTail(path: string): Tail {
+export function createFileTail(path: string): FileTail {
   let fd: number | null = null;
   let rest = '';
   const open = (): number | null => {

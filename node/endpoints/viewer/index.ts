@@ -6,41 +6,41 @@ import { join } from 'node:path';
 import type { Problem } from '../../base/errors.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import { createHlsSeries, hlsMetrics } from '../../hls/metrics.ts';
-import { Audience } from '../../hls/watching.ts';
-import { compileAround } from '../../http/around.ts';
-import { filesOf } from '../../http/bodies.ts';
-import { linkProblems, loadLink, missingFiles } from '../../http/link.ts';
-import type { HeldAtPlaces } from '../../plan/held-connections.ts';
+import { HlsViewerGroup } from '../../hls/watching.ts';
+import { compileSetupRequests } from '../../http/around.ts';
+import { requestFilesOf } from '../../http/bodies.ts';
+import { connectionSettingsProblems, loadConnectionSettings, missingFiles } from '../../http/link.ts';
+import type { HeldConnectionsByUrl } from '../../plan/held-connections.ts';
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import type { MetricDeclaration } from '../../report/stats-types.ts';
 import { MESSAGE_NAMES } from '../../websocket/compile.ts';
-import { carrierFor } from '../../websocket/connect.ts';
+import { clientKindFor } from '../../websocket/connect.ts';
 import { websocketMetrics } from '../../websocket/metrics.ts';
 import { sendingBps, sendingMillicores, socketProblems } from '../../websocket/needs.ts';
 import { sessionOnce } from '../../websocket/once.ts';
-import { createStayingGroup } from '../../websocket/staying-group.ts';
-import type { EndpointFactory, EndpointType, GroupContext, MachineFacts, OncePlan } from '../endpoint.ts';
-import { optionsShape, type ViewerOptions } from './options.ts';
-import { Viewer, type ViewerGroup } from './viewer.ts';
+import { createSocketGroup } from '../../websocket/staying-group.ts';
+import type { EndpointFactory, EndpointType, GroupContext, OncePlan, ValidationEnvironment } from '../endpoint.ts';
+import { optionsSchema, type ViewerOptions } from './options.ts';
+import { ViewerEndpoint, type ViewerGroup } from './viewer.ts';
 
 /** Millicores for a 1 Mbit/s stream, and for a socket that mostly receives. */
 const MILLICORES_STREAM = 0.2;
 const MILLICORES_SOCKET = 0.01;
 const UPLINK_BPS = 8 * 900;
 
-const under = (key: string, problems: readonly Problem[]): Problem[] =>
+const prefixKeys = (key: string, problems: readonly Problem[]): Problem[] =>
   problems.map((problem) => ({ ...problem, key: problem.key === undefined ? key : `${key}.${problem.key}` }));
 
-function check({ before, after, stream, socket }: ViewerOptions, facts: MachineFacts): Problem[] {
+function check({ before, after, stream, socket }: ViewerOptions, facts: ValidationEnvironment): Problem[] {
   const files = Object.entries({ before, after }).flatMap(([list, calls]) =>
-    calls.flatMap((call, index) => filesOf(call).map(({ key, path }) => ({ key: `${list}[${index}].${key}`, path }))),
+    calls.flatMap((call, index) => requestFilesOf(call).map(({ key, path }) => ({ key: `${list}[${index}].${key}`, path }))),
   );
-  const problems = [...missingFiles(files, facts), ...under('stream', linkProblems(stream, facts))];
+  const problems = [...missingFiles(files, facts), ...prefixKeys('stream', connectionSettingsProblems(stream, facts))];
   if (!stream.url.includes('${') && !/^https?:\/\//.test(stream.url)) {
     problems.push({ code: 'QUILT_HLS_URL', message: `not an http(s) URL: ${stream.url}`, key: 'stream.url' });
   }
   if (socket === undefined) return problems;
-  return [...problems, ...under('socket', [...socketProblems(socket), ...linkProblems(socket, facts)])];
+  return [...problems, ...prefixKeys('socket', [...socketProblems(socket), ...connectionSettingsProblems(socket, facts)])];
 }
 
 function targetsOf({ before, after, stream, socket }: ViewerOptions): string[] {
@@ -48,9 +48,9 @@ function targetsOf({ before, after, stream, socket }: ViewerOptions): string[] {
   return [...new Set(urls.filter((url) => url !== undefined))];
 }
 
-function connections({ stream, socket }: ViewerOptions): HeldAtPlaces {
+function connections({ stream, socket }: ViewerOptions): HeldConnectionsByUrl {
   const places = [{ url: stream.proxy ?? stream.url, each: 2, areSpread: false }];
-  if (socket !== undefined) places.push({ url: socket.proxy ?? socket.url, each: 1, areSpread: carrierFor(socket) === 'thin' });
+  if (socket !== undefined) places.push({ url: socket.proxy ?? socket.url, each: 1, areSpread: clientKindFor(socket) === 'thin' });
   return { each: places.reduce((sum, { each }) => sum + each, 0), areSpread: false, places };
 }
 
@@ -87,18 +87,23 @@ async function prepare({
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null && !target.includes('${')) admitTarget(target);
   const { stream, socket } = options;
   const shared = { recorder, clock, admitTarget, trace };
-  const audience = new Audience({ ...shared, options: stream, series: createHlsSeries(recorder), link: loadLink(stream, readFile) });
+  const audience = new HlsViewerGroup({
+    ...shared,
+    options: stream,
+    series: createHlsSeries(recorder),
+    link: loadConnectionSettings(stream, readFile),
+  });
   const group: ViewerGroup = {
     audience,
-    staying: socket === undefined ? null : createStayingGroup(socket, { ...shared, link: loadLink(socket, readFile) }),
-    before: compileAround(options.before, recorder, 'hls_http_req_duration', readFile),
-    after: compileAround(options.after, recorder, 'hls_http_req_duration', readFile),
+    socketGroup: socket === undefined ? null : createSocketGroup(socket, { ...shared, link: loadConnectionSettings(socket, readFile) }),
+    before: compileSetupRequests(options.before, recorder, 'hls_http_req_duration', readFile),
+    after: compileSetupRequests(options.after, recorder, 'hls_http_req_duration', readFile),
   };
   return {
-    create: (context) => new Viewer(group, context),
+    create: (context) => new ViewerEndpoint(group, context),
     flush() {
-      audience.count();
-      group.staying?.audience?.settle(clock.nowMs());
+      audience.recordMetrics();
+      group.socketGroup?.deliveries?.evaluateExpired(clock.nowMs());
     },
     close: audience.transport.close,
   };
@@ -107,7 +112,7 @@ async function prepare({
 export const endpointType: EndpointType<ViewerOptions> = {
   type: 'viewer',
   summary: 'a webcast attendee: logs in, watches an HLS stream, and keeps a WebSocket open for events and polls',
-  options: optionsShape,
+  options: optionsSchema,
   check,
   targets: targetsOf,
   metrics,

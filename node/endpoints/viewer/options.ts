@@ -3,12 +3,12 @@
 
 import { z } from 'zod';
 import { streamFields } from '../../hls/options.ts';
-import { aroundShape } from '../../plan/call-shape.ts';
-import { connectionFields, reconnectShape, sessionFields } from '../../websocket/options.ts';
+import { hookCallSchema } from '../../plan/call-shape.ts';
+import { connectionFields, reconnectSchema, sessionFields } from '../../websocket/options.ts';
 
-export const optionsShape = z.strictObject({
+export const optionsSchema = z.strictObject({
   before: z
-    .array(aroundShape)
+    .array(hookCallSchema)
     .max(10)
     .default([])
     .describe('HTTP requests to make first, for example to fetch a token. A failed request ends the session.'),
@@ -17,11 +17,11 @@ export const optionsShape = z.strictObject({
     .strictObject({
       ...connectionFields,
       ...sessionFields,
-      reconnect: reconnectShape.optional().describe('Reconnection after a lost connection. Disabled by default.'),
+      reconnect: reconnectSchema.optional().describe('Reconnection after a lost connection. Disabled by default.'),
     })
     .optional()
     .describe('A WebSocket kept open during playback, for events, chat or polls.'),
-  after: z.array(aroundShape).max(10).default([]).describe('HTTP requests to make after leaving.'),
+  after: z.array(hookCallSchema).max(10).default([]).describe('HTTP requests to make after leaving.'),
 });
 
-export type ViewerOptions = z.output<typeof optionsShape>;
+export type ViewerOptions = z.output<typeof optionsSchema>;

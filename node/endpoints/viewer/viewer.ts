@@ -2,51 +2,51 @@
 // endpoint leaves or the stream ends, and then the `after` requests. The viewer has joined when playback starts. Losing
 // the socket does not stop playback.
 
-import { type Audience, Watching } from '../../hls/watching.ts';
-import { Caller } from '../../http/caller.ts';
+import { type HlsViewerGroup, PlaybackSession } from '../../hls/watching.ts';
+import { HttpSession } from '../../http/caller.ts';
 import { createCookieJar } from '../../http/cookies.ts';
-import { performSteps, type Step } from '../../http/steps.ts';
-import type { SessionContext } from '../../websocket/session.ts';
-import { Staying, type StayingGroup } from '../../websocket/staying.ts';
+import { performRequestSteps, type RequestStep } from '../../http/steps.ts';
+import type { WebSocketSessionContext } from '../../websocket/session.ts';
+import { ReconnectingSocket, type SocketGroup } from '../../websocket/staying.ts';
 import type { Endpoint, EndpointContext, LeaveReason } from '../endpoint.ts';
 
 export interface ViewerGroup {
-  readonly audience: Audience;
+  readonly audience: HlsViewerGroup;
   /** Null if the viewers have no socket. */
-  readonly staying: StayingGroup | null;
-  readonly before: readonly Step[];
-  readonly after: readonly Step[];
+  readonly socketGroup: SocketGroup | null;
+  readonly before: readonly RequestStep[];
+  readonly after: readonly RequestStep[];
 }
 
 /** Fraction of the grace period available to the `after` requests. */
-const AFTER_SHARE = 0.4;
+const AFTER_GRACE_FRACTION = 0.4;
 
-export class Viewer implements Endpoint {
+export class ViewerEndpoint implements Endpoint {
   readonly #group: ViewerGroup;
   readonly #context: EndpointContext;
   readonly #cookies = createCookieJar();
-  readonly #caller: Caller;
-  #watching: Watching | null = null;
-  #staying: Staying | null = null;
+  readonly #caller: HttpSession;
+  #playback: PlaybackSession | null = null;
+  #socket: ReconnectingSocket | null = null;
   /** True if the stream ended before the viewer was asked to leave. */
-  #isOver = false;
+  #hasStreamEnded = false;
 
   constructor(group: ViewerGroup, context: EndpointContext) {
     this.#group = group;
     this.#context = context;
-    this.#caller = new Caller(group.audience.transport, context, this.#cookies);
+    this.#caller = new HttpSession(group.audience.transport, context, this.#cookies);
   }
 
   leave(): void {
-    if (this.#watching === null || this.#context.leaving === 'now') this.#caller.leaveBy(this.#group.audience.init.clock.nowMs());
-    this.#watching?.leave();
-    this.#staying?.leave();
+    if (this.#playback === null || this.#context.leaving === 'now') this.#caller.leaveBy(this.#group.audience.init.clock.nowMs());
+    this.#playback?.leave();
+    this.#socket?.leave();
   }
 
   cut(): void {
     this.#caller.cut();
-    this.#watching?.cut();
-    this.#staying?.cut();
+    this.#playback?.cut();
+    this.#socket?.cut();
   }
 
   async run(): Promise<void> {
@@ -55,56 +55,56 @@ export class Viewer implements Endpoint {
     const context = this.#context;
     const caller = this.#caller;
     try {
-      const dueMs = await performSteps(before, { caller, clock, context, dueMs: context.dueMs, place: 'before' });
+      const dueMs = await performRequestSteps(before, { caller, clock, context, dueMs: context.dueMs, phase: 'before' });
       if (dueMs === null && context.leaving === null) context.session?.('lost');
       if (dueMs === null || context.leaving !== null) return;
       // Release the login connection, which a server may keep open for minutes. Workers are sized only for the file
       // descriptors of the stream and the socket.
       caller.release();
-      const staying = this.#stay(dueMs);
-      this.#watching = new Watching(audience, { context, captured: caller.captured, cookies: this.#cookies });
-      const end = await this.#watching.run(dueMs, context.joined);
+      const staying = this.#runSocket(dueMs);
+      this.#playback = new PlaybackSession(audience, { context, captured: caller.captured, cookies: this.#cookies });
+      const end = await this.#playback.run(dueMs, context.joined);
       if (end === 'over') {
-        this.#isOver = true;
-        this.#staying?.leave();
+        this.#hasStreamEnded = true;
+        this.#socket?.leave();
       }
       await staying;
       if (context.leaving === 'now' || after.length === 0) return;
-      caller.leaveBy(clock.nowMs() + context.graceMs * AFTER_SHARE);
-      await performSteps(after, { caller, clock, context, dueMs: clock.nowMs(), place: 'after' });
+      caller.leaveBy(clock.nowMs() + context.graceMs * AFTER_GRACE_FRACTION);
+      await performRequestSteps(after, { caller, clock, context, dueMs: clock.nowMs(), phase: 'after' });
     } finally {
-      this.#staying?.leaveAudience();
+      this.#socket?.stopListening();
       caller.release();
     }
   }
 
-  #stay(dueMs: number): Promise<void> {
-    const { staying } = this.#group;
-    if (staying === null) return Promise.resolve();
-    const { values, endpointIndex, lifeIndex } = this.#context;
+  #runSocket(dueMs: number): Promise<void> {
+    const { socketGroup } = this.#group;
+    if (socketGroup === null) return Promise.resolve();
+    const { values, endpointIndex, sessionIndex } = this.#context;
     return new Promise((resolve) => {
-      this.#staying = new Staying(staying, {
-        context: this.#atSocket(),
+      this.#socket = new ReconnectingSocket(socketGroup, {
+        context: this.#socketContext(),
         captured: this.#caller.captured,
         cookies: this.#cookies,
-        idPrefix: () => `${values['endpoint.id'] ?? endpointIndex}.${lifeIndex}.`,
+        idPrefix: () => `${values['endpoint.id'] ?? endpointIndex}.${sessionIndex}.`,
         onOver: () => resolve(),
       });
-      this.#staying.connectAt(dueMs);
+      this.#socket.connectAt(dueMs);
     });
   }
 
   /** The socket's context ignores `joined`, because a viewer joins only when playback starts. */
-  #atSocket(): SessionContext {
+  #socketContext(): WebSocketSessionContext {
     const context = this.#context;
-    const leaving = (): LeaveReason | null => context.leaving ?? (this.#isOver ? 'leave' : null);
-    const { values, rng, runStartMs, fail, broken } = context;
+    const leaving = (): LeaveReason | null => context.leaving ?? (this.#hasStreamEnded ? 'leave' : null);
+    const { values, rng, runStartMs, fail, reportGeneratorError } = context;
     return {
       values,
       rng,
       runStartMs,
       fail,
-      broken,
+      reportGeneratorError,
       joined: () => {},
       get leaving() {
         return leaving();

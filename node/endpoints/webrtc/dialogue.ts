@@ -4,42 +4,42 @@
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { ReportError } from '../../base/error-fields.ts';
-import type { Call } from '../../http/call.ts';
-import { Caller, type CallerContext } from '../../http/caller.ts';
+import type { CompiledRequest } from '../../http/call.ts';
+import { HttpSession, type HttpSessionContext } from '../../http/caller.ts';
 import { HttpClient } from '../../http/client.ts';
-import { complaintOf, describeResponse } from '../../http/complaint.ts';
+import { describeResponse, requestErrorOf } from '../../http/complaint.ts';
 import { type CookieJar, withCookies } from '../../http/cookies.ts';
 import { cookieSecrets } from '../../http/excerpt.ts';
-import type { Link } from '../../http/link.ts';
+import type { ConnectionSettings } from '../../http/link.ts';
 import { retryAfterMs } from '../../http/retry-after.ts';
-import type { Transport } from '../../http/transport.ts';
-import type { HttpAnswer, HttpRequest } from '../../http/types.ts';
+import type { HttpTransport } from '../../http/transport.ts';
+import type { HttpRequest, HttpResponse } from '../../http/types.ts';
 import { splitUrl } from '../../http/url.ts';
-import { missingNames, type Template, type Values } from '../../plan/template.ts';
-import { connectBy } from '../../websocket/connect.ts';
-import type { Connection, ConnectionListener } from '../../websocket/connection.ts';
-import { type Failure, Fault, generatorFault, targetFault } from './fault.ts';
-import type { Series } from './metrics.ts';
+import { missingNames, type Template, type TemplateValues } from '../../plan/template.ts';
+import { connectorFor } from '../../websocket/connect.ts';
+import type { WebSocketConnection, WebSocketListener } from '../../websocket/connection.ts';
+import { VisitError, type VisitFailure, visitGeneratorError, visitTargetError } from './fault.ts';
+import type { VisitSeries } from './metrics.ts';
 
-export interface DialogueGroup {
+export interface SignalingClientGroup {
   readonly clock: Clock;
-  readonly transport: Transport;
-  readonly link: Link;
-  readonly series: Series;
+  readonly transport: HttpTransport;
+  readonly link: ConnectionSettings;
+  readonly series: VisitSeries;
   readonly timeoutMs: number;
   readonly admitTarget: (url: string) => void;
 }
 
-export interface DialogueInit {
-  readonly context: CallerContext;
+export interface SignalingClientInit {
+  readonly context: HttpSessionContext;
   /** Values captured by the `before` calls. */
-  readonly captured: Values;
+  readonly captured: TemplateValues;
   readonly cookies: CookieJar;
   /** Receives any error thrown inside `attempt`. */
   readonly onError: (error: unknown) => void;
 }
 
-export interface SocketWish {
+export interface SignalingSocketOptions {
   readonly url: string;
   /** Alternating names and values. */
   readonly headers?: readonly string[];
@@ -49,10 +49,10 @@ export interface SocketWish {
 }
 
 /** A request that awaits its response. Only the first call of `resolve` or `reject` takes effect. */
-export interface Question<Answer> {
-  readonly answer: Promise<Answer>;
+export interface PendingRequest<Answer> {
+  readonly response: Promise<Answer>;
   readonly resolve: (answer: Answer) => void;
-  readonly reject: (fault: Fault) => void;
+  readonly reject: (fault: VisitError) => void;
 }
 
 /** Large enough for the participant list of a room of thousands, which arrives in one message. */
@@ -60,25 +60,25 @@ const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
 /** Limits memory if the server sends requests faster than they can be handled. */
 const QUEUED_MAX = 256;
 
-export class Dialogue {
-  readonly #group: DialogueGroup;
-  readonly #init: DialogueInit;
+export class SignalingClient {
+  readonly #group: SignalingClientGroup;
+  readonly #init: SignalingClientInit;
   readonly #timers = new Set<TimerEntry>();
   /** Names of pending requests, keyed by their cancel function. */
   readonly #pending = new Map<() => void, string>();
-  #socket: Connection | null = null;
+  #socket: WebSocketConnection | null = null;
   #queue: Promise<void> = Promise.resolve();
   #queued = 0;
   #isEnding = false;
   #isClosed = false;
 
-  constructor(group: DialogueGroup, init: DialogueInit) {
+  constructor(group: SignalingClientGroup, init: SignalingClientInit) {
     this.#group = group;
     this.#init = init;
   }
 
   /** Name of the oldest pending request. */
-  get unanswered(): string | undefined {
+  get oldestPendingRequest(): string | undefined {
     return this.#pending.values().next().value;
   }
 
@@ -86,7 +86,7 @@ export class Dialogue {
     return this.#socket?.isOpen === true;
   }
 
-  get values(): Values {
+  get values(): TemplateValues {
     return { ...this.#init.context.values, ...this.#init.captured };
   }
 
@@ -94,52 +94,53 @@ export class Dialogue {
     return this.#group.transport.isAdmitted(origin);
   }
 
-  render(template: Template, own?: Values): string {
+  render(template: Template, own?: TemplateValues): string {
     const text = template.constant ?? template.render(this.values, own);
-    if (text === undefined) throw generatorFault('cannot-render', `no value for ${missingNames(template, this.values, own).join(', ')}`);
+    if (text === undefined)
+      throw visitGeneratorError('cannot-render', `no value for ${missingNames(template, this.values, own).join(', ')}`);
     return text;
   }
 
   /** Runs an action and passes any error to `onError`. Never rejects. */
-  async attempt(act: () => unknown): Promise<void> {
+  async attempt(action: () => unknown): Promise<void> {
     try {
-      if (!this.#isClosed) await act();
+      if (!this.#isClosed) await action();
     } catch (error) {
       this.#init.onError(error);
     }
   }
 
   /** Like `attempt`, but waits for previously queued actions, so that negotiations never overlap. */
-  queue(act: () => unknown): void {
+  queue(action: () => unknown): void {
     if (++this.#queued > QUEUED_MAX)
-      return this.#init.onError(targetFault('signalling-flood', `more than ${QUEUED_MAX} signaling messages are queued`));
+      return this.#init.onError(visitTargetError('signalling-flood', `more than ${QUEUED_MAX} signaling messages are queued`));
     this.#queue = this.#queue.then(() => {
       this.#queued--;
-      return this.#isEnding ? undefined : this.attempt(act);
+      return this.#isEnding ? undefined : this.attempt(action);
     });
   }
 
-  at(atMs: number, act: () => unknown): void {
+  at(atMs: number, action: () => unknown): void {
     if (this.#isClosed || this.#isEnding) return;
     const entry = this.#group.clock.at(atMs, () => {
       this.#timers.delete(entry);
-      void this.attempt(act);
+      void this.attempt(action);
     });
     this.#timers.add(entry);
   }
 
   /** Repeats an action, pausing before each run. */
-  every(pauseMs: number, act: () => unknown): void {
+  every(pauseMs: number, action: () => unknown): void {
     this.at(this.#group.clock.nowMs() + pauseMs, async () => {
-      await act();
-      this.every(pauseMs, act);
+      await action();
+      this.every(pauseMs, action);
     });
   }
 
   /** Schedules a final action. It cancels all scheduled actions and blocks new ones. */
-  lastAt(atMs: number, act: () => unknown): void {
+  finishAt(atMs: number, action: () => unknown): void {
     this.#stopTimers();
-    this.at(atMs, act);
+    this.at(atMs, action);
     this.#isEnding = true;
   }
 
@@ -149,25 +150,25 @@ export class Dialogue {
   }
 
   /** Tracks a request that was just sent and whose response will arrive as a message. */
-  ask<Answer = void>(name: string): Question<Answer> {
+  expectResponse<Answer = void>(name: string): PendingRequest<Answer> {
     const { clock, series, timeoutMs } = this.#group;
     const { promise, resolve, reject } = Promise.withResolvers<Answer>();
-    const askedMs = clock.nowMs();
+    const sentMs = clock.nowMs();
     const settle = (hasFailed: boolean): void => {
       clock.cancel(limit);
-      if (this.#pending.delete(giveUp) && !this.#isClosed) series.request(name, hasFailed ? null : clock.nowMs() - askedMs, hasFailed);
+      if (this.#pending.delete(cancel) && !this.#isClosed) series.request(name, hasFailed ? null : clock.nowMs() - sentMs, hasFailed);
     };
-    const refuse = (fault: Fault): void => {
+    const refuse = (fault: VisitError): void => {
       settle(true);
       reject(fault);
     };
-    const giveUp = (): void => refuse(new Fault(null));
-    this.#note(name, giveUp);
-    const limit = clock.at(askedMs + timeoutMs, () => refuse(targetFault('timeout', `${name}: no response within ${timeoutMs} ms`)));
+    const cancel = (): void => refuse(new VisitError(null));
+    this.#trackPending(name, cancel);
+    const limit = clock.at(sentMs + timeoutMs, () => refuse(visitTargetError('timeout', `${name}: no response within ${timeoutMs} ms`)));
     // The caller may fail for another reason before it awaits the promise.
     promise.catch(() => {});
     return {
-      answer: promise,
+      response: promise,
       reject: refuse,
       resolve(answer) {
         settle(false);
@@ -176,72 +177,75 @@ export class Dialogue {
     };
   }
 
-  async request(name: string, request: HttpRequest, isExpected: (answer: HttpAnswer) => boolean): Promise<HttpAnswer> {
+  async request(name: string, request: HttpRequest, isExpected: (answer: HttpResponse) => boolean): Promise<HttpResponse> {
     const { transport, clock, series, timeoutMs } = this.#group;
     const client = new HttpClient({ transport, cookies: this.#init.cookies, observer: null });
-    const answer = await this.#carry(name, client, () => client.send(request, clock.nowMs(), { timeoutMs, redirectsMax: 0, body: 'text' }));
-    if (answer.ended === 'refused') throw generatorFault('target-refused', `${name}: ${request.origin} is not among the run's targets`);
+    const answer = await this.#runRequest(name, client, () =>
+      client.send(request, clock.nowMs(), { timeoutMs, redirectsMax: 0, body: 'text' }),
+    );
+    if (answer.ended === 'refused')
+      throw visitGeneratorError('target-refused', `${name}: ${request.origin} is not among the run's targets`);
     const isAnswered = answer.ended === 'answered';
     const hasFailed = !isAnswered || !isExpected(answer);
     series.request(name, isAnswered ? answer.endMs - answer.dueMs : null, hasFailed);
     if (!hasFailed) return answer;
-    const complaint = complaintOf(name, answer, () => describeResponse(answer, () => cookieSecrets(this.#init.cookies, answer)));
+    const complaint = requestErrorOf(name, answer, () => describeResponse(answer, () => cookieSecrets(this.#init.cookies, answer)));
     const fields = isAnswered ? { ...complaint.fields, stage: 'signaling' as const } : complaint.fields;
-    throw new Fault({ ...complaint, fields, retryAfterMs: retryAfterMs(answer.headers) });
+    throw new VisitError({ ...complaint, fields, retryAfterMs: retryAfterMs(answer.headers) });
   }
 
   /** Performs an HTTP call from the scenario. Resolves to the captured values. */
-  async call(call: Call, own: Values): Promise<Values> {
+  async call(call: CompiledRequest, own: TemplateValues): Promise<TemplateValues> {
     const { transport, clock } = this.#group;
     const { context, cookies } = this.#init;
-    const failures: Failure[] = [];
+    const failures: VisitFailure[] = [];
     const noting =
-      (side: Failure['side']): ReportError =>
+      (side: VisitFailure['side']): ReportError =>
       (cause, example, fields) =>
         void failures.push({ side, cause, example, fields });
     const values = { ...this.values, ...own };
-    const caller = new Caller(
+    const caller = new HttpSession(
       transport,
-      { values, rng: context.rng, signal: context.signal, fail: noting('target'), broken: noting('generator') },
+      { values, rng: context.rng, signal: context.signal, fail: noting('target'), reportGeneratorError: noting('generator') },
       cookies,
     );
-    const outcome = await this.#carry(call.name, caller, () => caller.perform(call, clock.nowMs()));
+    const outcome = await this.#runRequest(call.name, caller, () => caller.perform(call, clock.nowMs()));
     const [first] = failures;
-    if (outcome !== 'ok') throw new Fault(first === undefined ? null : { ...first, retryAfterMs: caller.retryAfterMs });
+    if (outcome !== 'ok') throw new VisitError(first === undefined ? null : { ...first, retryAfterMs: caller.retryAfterMs });
     for (const { cause, example, fields } of failures) context.fail(cause, example, fields);
     return caller.captured;
   }
 
   /** Opens the visit's single WebSocket. Its closing is reported as an error. */
-  connect({ url, headers = [], subprotocols = [], onMessage }: SocketWish): Promise<void> {
+  connect({ url, headers = [], subprotocols = [], onMessage }: SignalingSocketOptions): Promise<void> {
     const { clock, link, timeoutMs, admitTarget, transport } = this.#group;
     const { cookies, onError } = this.#init;
-    const opening = this.ask('connect');
-    const listener: ConnectionListener = {
+    const opening = this.expectResponse('connect');
+    const listener: WebSocketListener = {
       onOpen: () => opening.resolve(),
-      onRefused: (refusal) => opening.reject(new Fault(refusal)),
+      onRefused: (refusal) => opening.reject(new VisitError(refusal)),
       onMessage: (data) => void this.attempt(() => onMessage(data)),
       onPong() {},
-      onClosed: ({ code, example, fields }) => onError(targetFault(`closed-${code}`, `signaling connection ${example}`, fields)),
+      onClosed: ({ code, example, fields }) => onError(visitTargetError(`closed-${code}`, `signaling connection ${example}`, fields)),
     };
     const options = { connectTimeout: timeoutMs, messageBytesMax: MESSAGE_BYTES_MAX };
-    const connect = connectBy(link.proxy === null ? 'prompt' : 'ws', { options, link, subprotocols, clock, trace: transport.trace });
+    const connect = connectorFor(link.proxy === null ? 'prompt' : 'ws', { options, link, subprotocols, clock, trace: transport.trace });
     try {
       admitTarget(url);
       const place = splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
       this.#socket = connect({ url, headers: withCookies(headers, place, cookies, clock.nowMs()) }, listener);
     } catch (error) {
       const { name, message } = error as Error;
-      opening.reject(generatorFault(name === 'TargetRefused' ? 'target-refused' : 'invalid-request', message));
+      opening.reject(visitGeneratorError(name === 'TargetRefused' ? 'target-refused' : 'invalid-request', message));
     }
-    return opening.answer;
+    return opening.response;
   }
 
   send(data: string | Buffer): void {
     const socket = this.#socket;
     if (!socket?.isOpen) return;
     if (socket.bufferedBytes > MESSAGE_BYTES_MAX)
-      this.#init.onError(targetFault('signalling-blocked', 'the server has stopped reading from the signaling connection'));
+      this.#init.onError(visitTargetError('signalling-blocked', 'the server has stopped reading from the signaling connection'));
     else socket.send(data);
   }
 
@@ -253,23 +257,23 @@ export class Dialogue {
   close(): void {
     this.#isClosed = true;
     this.#stopTimers();
-    for (const giveUp of this.#pending.keys()) giveUp();
+    for (const cancel of this.#pending.keys()) cancel();
     this.#socket?.destroy();
     this.#socket = null;
   }
 
-  #note(name: string, giveUp: () => void): void {
-    if (this.#isClosed) throw new Fault(null);
-    this.#pending.set(giveUp, name);
+  #trackPending(name: string, cancel: () => void): void {
+    if (this.#isClosed) throw new VisitError(null);
+    this.#pending.set(cancel, name);
   }
 
-  async #carry<Outcome>(name: string, client: HttpClient | Caller, send: () => Promise<Outcome>): Promise<Outcome> {
-    const giveUp = (): void => client.leaveBy(this.#group.clock.nowMs());
-    this.#note(name, giveUp);
+  async #runRequest<Outcome>(name: string, client: HttpClient | HttpSession, send: () => Promise<Outcome>): Promise<Outcome> {
+    const cancel = (): void => client.leaveBy(this.#group.clock.nowMs());
+    this.#trackPending(name, cancel);
     const outcome = await send();
-    this.#pending.delete(giveUp);
+    this.#pending.delete(cancel);
     client.release();
-    if (this.#isClosed) throw new Fault(null);
+    if (this.#isClosed) throw new VisitError(null);
     return outcome;
   }
 }

@@ -3,7 +3,7 @@
 
 import type { ErrorFields } from '../../base/error-fields.ts';
 
-export interface Failure {
+export interface VisitFailure {
   readonly side: 'target' | 'generator';
   readonly cause: string;
   readonly example: string;
@@ -12,11 +12,11 @@ export interface Failure {
   readonly retryAfterMs?: number;
 }
 
-export class Fault extends Error {
+export class VisitError extends Error {
   /** Null if the visit has already ended for another reason. */
-  readonly failure: Failure | null;
+  readonly failure: VisitFailure | null;
 
-  constructor(failure: Failure | null) {
+  constructor(failure: VisitFailure | null) {
     super(failure?.example);
     this.failure = failure;
   }
@@ -24,14 +24,14 @@ export class Fault extends Error {
 
 const EXAMPLE_CHARACTERS = 300;
 
-export const targetFault = (cause: string, example: string, fields?: ErrorFields): Fault =>
-  new Fault({ side: 'target', cause, example: example.slice(0, EXAMPLE_CHARACTERS), fields });
+export const visitTargetError = (cause: string, example: string, fields?: ErrorFields): VisitError =>
+  new VisitError({ side: 'target', cause, example: example.slice(0, EXAMPLE_CHARACTERS), fields });
 
-export const generatorFault = (cause: string, example: string): Fault => new Fault({ side: 'generator', cause, example });
+export const visitGeneratorError = (cause: string, example: string): VisitError => new VisitError({ side: 'generator', cause, example });
 
 /** Awaits a local offer or answer and throws if there is none. The peer connection has already reported the cause. */
-export async function described(description: Promise<string | null>): Promise<string> {
+export async function requireDescription(description: Promise<string | null>): Promise<string> {
   const sdp = await description;
-  if (sdp === null) throw new Fault(null);
+  if (sdp === null) throw new VisitError(null);
   return sdp;
 }

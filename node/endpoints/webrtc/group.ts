@@ -4,35 +4,35 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { hostPortOf } from '../../base/host-port.ts';
-import type { AroundOptions } from '../../http/around.ts';
-import { type Call, type CallFigures, compileCall } from '../../http/call.ts';
-import { loadLink } from '../../http/link.ts';
-import type { Step } from '../../http/steps.ts';
-import { createTransport } from '../../http/transport.ts';
+import type { SetupRequestOptions } from '../../http/around.ts';
+import { type CompiledRequest, compileRequest, type RequestMetrics } from '../../http/call.ts';
+import { loadConnectionSettings } from '../../http/link.ts';
+import type { RequestStep } from '../../http/steps.ts';
+import { createHttpTransport } from '../../http/transport.ts';
 import type { CallOptions } from '../../plan/call-shape.ts';
 import { compileTemplate, type Template } from '../../plan/template.ts';
 import { dataChannelLibrary } from '../../webrtc/link/library-security.ts';
 import { openPeers } from '../../webrtc/peers.ts';
-import type { PairQuality, Peers, Profile } from '../../webrtc/types.ts';
+import type { PairQuality, Peers, PublishProfile } from '../../webrtc/types.ts';
 import type { GroupContext } from '../endpoint.ts';
-import type { DialogueGroup } from './dialogue.ts';
-import { createSeries } from './metrics.ts';
-import { behaviorOf, type WebrtcOptions } from './options.ts';
-import { kindsOf } from './role.ts';
+import type { SignalingClientGroup } from './dialogue.ts';
+import { createVisitSeries } from './metrics.ts';
+import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
+import { publishedKindsOf } from './role.ts';
 import { targetsOf } from './targets.ts';
-import type { Begin } from './types.ts';
+import type { SignalingSessionFactory } from './types.ts';
 
-export interface Group extends DialogueGroup {
+export interface WebrtcGroup extends SignalingClientGroup {
   readonly options: WebrtcOptions;
-  readonly sends: Profile;
+  readonly sends: PublishProfile;
   /** The event at which a participant counts as joined. */
   readonly joinedWhen: 'connection' | 'media' | 'data channel';
   readonly peers: Peers;
   readonly iceServers: readonly Readonly<Record<'url' | 'username' | 'credential', Template>>[];
-  readonly begin: Begin;
-  readonly before: readonly Step[];
-  readonly after: readonly Step[];
-  hasAnybodyJoined: boolean;
+  readonly createSession: SignalingSessionFactory;
+  readonly before: readonly RequestStep[];
+  readonly after: readonly RequestStep[];
+  hasAnyJoined: boolean;
 }
 
 /**
@@ -41,25 +41,32 @@ export interface Group extends DialogueGroup {
  */
 const CONNECTIONS_MAX = 1_000;
 
-export async function prepareGroup(context: GroupContext<WebrtcOptions>, onPair: (quality: PairQuality) => void): Promise<Group> {
+export async function prepareWebrtcGroup(
+  context: GroupContext<WebrtcOptions>,
+  onPair: (quality: PairQuality) => void,
+): Promise<WebrtcGroup> {
   const { options, recorder, clock, health, admitTarget, wallNowMs, scenarioFolder, trace } = context;
-  const { signalling, own, abilities, sends, subscription } = behaviorOf(options);
+  const { signaling, signalingOptions, capabilities, sends, subscription } = webrtcBehaviorOf(options);
   const { ice, data, timeout: timeoutMs } = options;
   for (const target of targetsOf(options)) if (hostPortOf(target) !== null) admitTarget(target);
   const readFile = (path: string): Buffer => readFileSync(join(scenarioFolder, path));
-  const link = loadLink(options, readFile);
-  const figuresOf = (name: string): CallFigures => ({
+  const link = loadConnectionSettings(options, readFile);
+  const metricsOf = (name: string): RequestMetrics => ({
     add({ ended, dueMs, endMs }, isExpected) {
       if (ended !== 'interrupted') series.request(name, ended === 'answered' ? endMs - dueMs : null, isExpected === false);
     },
     giveUp() {},
   });
-  const callOf = (written: CallOptions): Call =>
-    compileCall(written, { method: 'POST', timeoutMs, expect: [[200, 299]], quotesAnswers: true, figuresOf, recorder, readFile });
-  const stepOf = (written: AroundOptions): Step => ({ call: callOf(written), think: written.think, repeat: written.repeat ?? 1 });
+  const callOf = (configured: CallOptions): CompiledRequest =>
+    compileRequest(configured, { method: 'POST', timeoutMs, expect: [[200, 299]], keepsBodyStart: true, metricsOf, recorder, readFile });
+  const stepOf = (configured: SetupRequestOptions): RequestStep => ({
+    call: callOf(configured),
+    think: configured.think,
+    repeat: configured.repeat ?? 1,
+  });
   const before = options.before.map(stepOf);
   const after = options.after.map(stepOf);
-  const begin = await signalling.prepare(own, {
+  const createSession = await signaling.prepare(signalingOptions, {
     sends,
     subscription,
     data: data === undefined ? 'none' : data.rate === 0 ? 'listens' : 'sends',
@@ -69,13 +76,13 @@ export async function prepareGroup(context: GroupContext<WebrtcOptions>, onPair:
     compileCall: callOf,
   });
   const peers = openPeers({ clock, recorder, health, admitTarget, onPair, trace });
-  const library = peers.fallback !== null || data !== undefined || abilities.needsChannels ? dataChannelLibrary() : null;
+  const library = peers.fallback !== null || data !== undefined || capabilities.needsChannels ? dataChannelLibrary() : null;
   if (typeof library === 'string') {
     peers.close();
     throw new Error(library);
   }
-  const series = createSeries(recorder, peers.fallback);
-  const unpublished = subscription.publishers > 0 && !abilities.needsSending ? 'media' : 'data channel';
+  const series = createVisitSeries(recorder, peers.fallback);
+  const unpublished = subscription.publishers > 0 && !capabilities.needsSending ? 'media' : 'data channel';
   return {
     options,
     clock,
@@ -85,11 +92,11 @@ export async function prepareGroup(context: GroupContext<WebrtcOptions>, onPair:
     admitTarget,
     sends,
     peers,
-    begin,
+    createSession,
     before,
     after,
-    joinedWhen: kindsOf(sends).length > 0 ? 'connection' : unpublished,
-    transport: createTransport({
+    joinedWhen: publishedKindsOf(sends).length > 0 ? 'connection' : unpublished,
+    transport: createHttpTransport({
       clock,
       admitTarget,
       connections: 'shared',
@@ -105,6 +112,6 @@ export async function prepareGroup(context: GroupContext<WebrtcOptions>, onPair:
       username: compileTemplate(username),
       credential: compileTemplate(credential),
     })),
-    hasAnybodyJoined: false,
+    hasAnyJoined: false,
   };
 }

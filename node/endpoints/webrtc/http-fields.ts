@@ -3,15 +3,15 @@
 // input.
 
 import type { IceServer } from '../../webrtc/link/types.ts';
-import type { Candidate } from './trickle.ts';
+import type { TrickleCandidate } from './trickle.ts';
 
 const LINK_CHARACTERS_MAX = 8_192;
 /** Matches a link's target or one of its parameters. */
-const PIECE = /<([^<>]*)>|;\s*([\w-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^;,\s]*))/g;
+const LINK_TOKEN = /<([^<>]*)>|;\s*([\w-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^;,\s]*))/g;
 
 export function iceServersIn(field: string | readonly string[] = ''): IceServer[] {
   const links: { url: string; parameters: Map<string, string> }[] = [];
-  for (const [, url, name = '', quoted, bare = ''] of String(field).slice(0, LINK_CHARACTERS_MAX).matchAll(PIECE)) {
+  for (const [, url, name = '', quoted, bare = ''] of String(field).slice(0, LINK_CHARACTERS_MAX).matchAll(LINK_TOKEN)) {
     if (url !== undefined) links.push({ url, parameters: new Map() });
     else links.at(-1)?.parameters.set(name.toLowerCase(), quoted?.replace(/\\(.)/g, '$1') ?? bare);
   }
@@ -22,14 +22,14 @@ export function iceServersIn(field: string | readonly string[] = ''): IceServer[
 
 const linesOf = (sdp: string, start: string): string[] => sdp.split(/\r?\n/).filter((line) => line.startsWith(start));
 
-export const valuesOf = (sdp: string, attribute: string): string[] =>
+export const sdpAttributeValues = (sdp: string, attribute: string): string[] =>
   linesOf(sdp, `a=${attribute}:`).map((line) => line.slice(attribute.length + 3));
 
 /** Builds an SDP fragment with the BUNDLE group, ICE credentials and candidates of a local description. */
-export function fragmentOf(sdp: string): string {
+export function sdpFragmentOf(sdp: string): string {
   const head = ['a=group:BUNDLE', 'm=', 'a=mid:', 'a=ice-ufrag:', 'a=ice-pwd:'].flatMap((start) => linesOf(sdp, start).slice(0, 1));
   return [...new Set([...head, ...linesOf(sdp, 'a=candidate:'), ...linesOf(sdp, 'a=end-of-candidates')]), ''].join('\r\n');
 }
 
-export const candidateLines = (candidates: readonly Candidate[]): string =>
+export const candidateLines = (candidates: readonly TrickleCandidate[]): string =>
   candidates.map(({ line }) => `a=${line ?? 'end-of-candidates'}\r\n`).join('');

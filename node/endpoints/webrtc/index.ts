@@ -6,12 +6,12 @@ import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import { peerMetrics } from '../../webrtc/metrics.ts';
 import { createWorstPairs } from '../../webrtc/worst-pairs.ts';
 import type { EndpointFactory, EndpointType, GroupContext, OncePlan } from '../endpoint.ts';
-import { check } from './check.ts';
-import { prepareGroup } from './group.ts';
+import { checkWebrtcOptions } from './check.ts';
+import { prepareWebrtcGroup } from './group.ts';
 import { visitMetrics } from './metrics.ts';
-import { behaviorOf, optionsShape, type WebrtcOptions } from './options.ts';
-import { Participant } from './participant.ts';
-import { kindsOf, packetsReceivedPerS, packetsSentPerS, sentBps } from './role.ts';
+import { optionsSchema, type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
+import { WebrtcParticipant } from './participant.ts';
+import { packetsReceivedPerS, packetsSentPerS, publishedKindsOf, sentBps } from './role.ts';
 import { targetsOf } from './targets.ts';
 
 /** CPU cost in millicores of one packet per second (sent or received), and of signaling, consent checks and RTCP. */
@@ -23,21 +23,22 @@ const CHANNELS_FACTOR = 4;
 const FEEDBACK_BPS = 10_000;
 
 function costMillicores(options: WebrtcOptions): number {
-  const { sends, subscription, abilities } = behaviorOf(options);
+  const { sends, subscription, capabilities } = webrtcBehaviorOf(options);
   const messagesPerS = (options.data?.rate ?? 0) * (1 + subscription.publishers);
   const sent = (packetsSentPerS(sends) + messagesPerS) * (options.data === undefined ? 1 : CHANNELS_FACTOR);
-  const received = packetsReceivedPerS(sends, subscription) * (options.data !== undefined || abilities.needsChannels ? CHANNELS_FACTOR : 1);
+  const received =
+    packetsReceivedPerS(sends, subscription) * (options.data !== undefined || capabilities.needsChannels ? CHANNELS_FACTOR : 1);
   return MILLICORES_IDLE + MILLICORES_PER_PACKET * (sent + received);
 }
 
 const uplinkBps = (options: WebrtcOptions): number =>
-  sentBps(behaviorOf(options).sends) + FEEDBACK_BPS + (options.data === undefined ? 0 : options.data.rate * options.data.size * 8);
+  sentBps(webrtcBehaviorOf(options).sends) + FEEDBACK_BPS + (options.data === undefined ? 0 : options.data.rate * options.data.size * 8);
 
 async function prepare(context: GroupContext<WebrtcOptions>): Promise<EndpointFactory> {
   const pairs = createWorstPairs(context.group);
-  const group = await prepareGroup(context, pairs.add);
+  const group = await prepareWebrtcGroup(context, pairs.add);
   return {
-    create: (endpoint) => new Participant(group, endpoint),
+    create: (endpoint) => new WebrtcParticipant(group, endpoint),
     flush: () => group.peers.flush(),
     takeSeries: pairs.takeSeries,
     close() {
@@ -50,16 +51,16 @@ async function prepare(context: GroupContext<WebrtcOptions>): Promise<EndpointFa
 function once(options: WebrtcOptions): OncePlan<WebrtcOptions> {
   return {
     options: { ...options, before: withoutThinkTimes(options.before), after: withoutThinkTimes(options.after), reconnect: undefined },
-    headStartMs: kindsOf(behaviorOf(options).sends).length > 0 ? options.joinTimeout / 2 : undefined,
+    headStartMs: publishedKindsOf(webrtcBehaviorOf(options).sends).length > 0 ? options.joinTimeout / 2 : undefined,
   };
 }
 
 export const endpointType: EndpointType<WebrtcOptions> = {
   type: 'webrtc',
   summary: 'WebRTC participant without a browser: publishes and subscribes, with quality metrics',
-  options: optionsShape,
+  options: optionsSchema,
   once,
-  check,
+  check: checkWebrtcOptions,
   targets: targetsOf,
   metrics: [...peerMetrics, ...visitMetrics],
   names: ['sdp.offer', 'sdp.answer', 'candidate', 'candidate.mid'],

@@ -3,11 +3,11 @@
 // message measures delivery time. Other messages are only counted.
 
 import { parseJson } from '../../base/json-path.ts';
-import type { Channel } from '../../webrtc/link/types.ts';
-import type { VisitParts } from './turns.ts';
+import type { DataChannel } from '../../webrtc/link/types.ts';
+import type { VisitContext } from './turns.ts';
 
 /** The framing that a signaling protocol adds to user messages. */
-export interface Envelope {
+export interface DataEnvelope {
   wrap(text: string): string | Uint8Array;
   /** Returns null for the protocol's internal messages. */
   unwrap(message: string | Uint8Array): string | null;
@@ -18,35 +18,35 @@ interface MessagesOptions {
   readonly size: number;
 }
 
-const BARE: Envelope = {
+const NO_ENVELOPE: DataEnvelope = {
   wrap: (text) => text,
   unwrap: (message) => (typeof message === 'string' ? message : Buffer.from(message).toString()),
 };
 
-export class Messages {
+export class DataMessages {
   /** Whether any channel has opened. */
   isOpen = false;
   readonly #options: MessagesOptions;
-  readonly #parts: VisitParts;
+  readonly #parts: VisitContext;
   #isSending = false;
 
-  constructor(options: MessagesOptions, parts: VisitParts) {
+  constructor(options: MessagesOptions, parts: VisitContext) {
     this.#options = options;
     this.#parts = parts;
   }
 
   /** Listens on a newly opened channel. Sending uses the first locally created channel. */
-  take(channel: Channel, isOwn: boolean, envelope = BARE): void {
+  attach(channel: DataChannel, isLocal: boolean, envelope = NO_ENVELOPE): void {
     const { clock, context } = this.#parts;
     const { rate } = this.#options;
     this.isOpen = true;
     channel.onMessage = (message) => this.#receive(envelope.unwrap(message));
-    if (!isOwn || this.#isSending || rate === 0) return;
+    if (!isLocal || this.#isSending || rate === 0) return;
     this.#isSending = true;
     this.#sendAt(clock.nowMs() + (context.rng.float() * 1000) / rate, channel, envelope);
   }
 
-  #sendAt(dueMs: number, channel: Channel, envelope: Envelope): void {
+  #sendAt(dueMs: number, channel: DataChannel, envelope: DataEnvelope): void {
     const { dialogue, name, context, series } = this.#parts;
     const { size, rate } = this.#options;
     dialogue.at(dueMs, () => {

@@ -51,7 +51,7 @@ export const visitMetrics: readonly MetricDeclaration[] = [
   },
 ];
 
-export const createSeries = (recorder: Recorder, fallback: string | null) => ({
+export const createVisitSeries = (recorder: Recorder, fallback: string | null) => ({
   /** `tookMs` is null if no response arrived. */
   request(name: string, tookMs: number | null, hasFailed: boolean): void {
     if (tookMs !== null) recorder.trend('webrtc_req_duration', { name }).record(tookMs);
@@ -68,4 +68,4 @@ export const createSeries = (recorder: Recorder, fallback: string | null) => ({
   dataDelivery: recorder.trend('webrtc_data_delivery'),
 });
 
-export type Series = ReturnType<typeof createSeries>;
+export type VisitSeries = ReturnType<typeof createVisitSeries>;

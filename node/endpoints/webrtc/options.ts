@@ -3,18 +3,18 @@
 
 import { z } from 'zod';
 import { assert } from '../../base/assert.ts';
-import { aroundShape, linkFields } from '../../plan/call-shape.ts';
-import { shareShape } from '../../plan/option-shapes.ts';
+import { hookCallSchema, linkFields } from '../../plan/call-shape.ts';
+import { percentageSchema } from '../../plan/option-shapes.ts';
 import { scan } from '../../runtime/registry-scan.ts';
-import { parseServerUrl } from '../../webrtc/link/candidate.ts';
-import type { Profile } from '../../webrtc/types.ts';
-import { reconnectShape } from '../../websocket/options.ts';
-import { profileOf, publishShape, type Subscription, subscribeShape, subscriptionOf } from './role.ts';
-import { periodShape } from './shapes.ts';
-import type { Abilities, Signalling } from './types.ts';
+import { parseIceServerUrl } from '../../webrtc/link/candidate.ts';
+import type { PublishProfile } from '../../webrtc/types.ts';
+import { reconnectSchema } from '../../websocket/options.ts';
+import { publishProfileOf, publishSchema, type Subscription, subscribeSchema, subscriptionOf } from './role.ts';
+import { periodSchema } from './shapes.ts';
+import type { SignalingCapabilities, SignalingProtocol } from './types.ts';
 
-const signallings = (await scan('signalling')).map(({ file, module }) => {
-  const { signalling } = module as { signalling?: Signalling };
+const signalingProtocols = (await scan('signalling')).map(({ file, module }) => {
+  const { signalling } = module as { signalling?: SignalingProtocol };
   assert(
     signalling?.name === file.replace(/(\/index)?\.ts$/, ''),
     `signalling/${file} must export a \`signalling\` whose name matches the file`,
@@ -22,12 +22,12 @@ const signallings = (await scan('signalling')).map(({ file, module }) => {
   return signalling;
 });
 
-const iceServerShape = z
+const iceServerSchema = z
   .strictObject({
     url: z
       .string()
       .refine(
-        (url) => url.includes('${') || parseServerUrl(url) !== null,
+        (url) => url.includes('${') || parseIceServerUrl(url) !== null,
         'expected stun:HOST:PORT, turn:HOST:PORT?transport=tcp or turns:HOST:PORT',
       ),
     username: z.string().optional(),
@@ -37,18 +37,18 @@ const iceServerShape = z
     message: 'a TURN server needs username and credential',
   });
 
-const commonShape = z.strictObject({
+const commonSchema = z.strictObject({
   before: z
-    .array(aroundShape)
+    .array(hookCallSchema)
     .max(10)
     .default([])
     .describe('HTTP calls before joining, e.g. to get a token. A failed call ends the session.'),
-  publish: publishShape.optional().describe('Media to publish: a profile, or a profile with overrides.'),
-  subscribe: subscribeShape.optional().describe('Number of publishers to receive media from.'),
+  publish: publishSchema.optional().describe('Media to publish: a profile, or a profile with overrides.'),
+  subscribe: subscribeSchema.optional().describe('Number of publishers to receive media from.'),
   turns: z
     .strictObject({
-      every: periodShape,
-      share: shareShape
+      every: periodSchema,
+      share: percentageSchema
         .default(0.25)
         .describe('Fraction of turns in which the endpoint talks, if the server does not list the other participants.'),
     })
@@ -64,50 +64,51 @@ const commonShape = z.strictObject({
     .describe('Messages on a data channel.'),
   ice: z
     .strictObject({
-      servers: z.array(iceServerShape).max(4).default([]).describe('STUN and TURN servers. Values may contain ${...}.'),
+      servers: z.array(iceServerSchema).max(4).default([]).describe('STUN and TURN servers. Values may contain ${...}.'),
       relayOnly: z.boolean().default(false),
       ports: z.enum(['shared', 'own']).default('shared').describe('own: use a separate UDP port for each connection.'),
       trickle: z.boolean().default(false).describe('Send local candidates after the description (trickle ICE).'),
-      restartEvery: periodShape.optional(),
+      restartEvery: periodSchema.optional(),
     })
     .prefault({}),
-  timeout: periodShape.default(10_000).describe('Timeout for each signaling request, for ICE, and for DTLS.'),
-  joinTimeout: periodShape.default(30_000).describe('Give up if the endpoint has not joined within this time.'),
-  reconnect: reconnectShape.optional().describe('Reconnect after a failed join or a disconnect. By default the session ends.'),
-  after: z.array(aroundShape).max(10).default([]).describe('HTTP calls after leaving.'),
+  timeout: periodSchema.default(10_000).describe('Timeout for each signaling request, for ICE, and for DTLS.'),
+  joinTimeout: periodSchema.default(30_000).describe('Give up if the endpoint has not joined within this time.'),
+  reconnect: reconnectSchema.optional().describe('Reconnect after a failed join or a disconnect. By default the session ends.'),
+  after: z.array(hookCallSchema).max(10).default([]).describe('HTTP calls after leaving.'),
   ...linkFields,
 });
 
-export type WebrtcOptions = z.output<typeof commonShape> & Readonly<Record<string, unknown>>;
+export type WebrtcOptions = z.output<typeof commonSchema> & Readonly<Record<string, unknown>>;
 
-const named = (options: Readonly<Record<string, unknown>>): Signalling[] => signallings.filter(({ name }) => options[name] !== undefined);
+const configuredProtocols = (options: Readonly<Record<string, unknown>>): SignalingProtocol[] =>
+  signalingProtocols.filter(({ name }) => options[name] !== undefined);
 
-export const optionsShape: z.ZodType<WebrtcOptions> = z
-  .strictObject({ ...Object.fromEntries(signallings.map(({ name, options }) => [name, options.optional()])), ...commonShape.shape })
-  .refine((options) => named(options).length === 1, {
-    message: `specify exactly one signaling protocol: ${signallings.map(({ name }) => name).join(', ')}`,
+export const optionsSchema: z.ZodType<WebrtcOptions> = z
+  .strictObject({ ...Object.fromEntries(signalingProtocols.map(({ name, options }) => [name, options.optional()])), ...commonSchema.shape })
+  .refine((options) => configuredProtocols(options).length === 1, {
+    message: `specify exactly one signaling protocol: ${signalingProtocols.map(({ name }) => name).join(', ')}`,
   });
 
 /** The options, completed with the defaults and capabilities of the chosen signaling. */
-export interface Behavior {
-  readonly signalling: Signalling;
+export interface WebrtcBehavior {
+  readonly signaling: SignalingProtocol;
   /** The signaling protocol's options. */
-  readonly own: unknown;
-  readonly abilities: Abilities;
-  readonly sends: Profile;
+  readonly signalingOptions: unknown;
+  readonly capabilities: SignalingCapabilities;
+  readonly sends: PublishProfile;
   readonly subscription: Subscription;
 }
 
-export function behaviorOf(options: WebrtcOptions): Behavior {
-  const signalling = named(options)[0] as Signalling;
-  const own = options[signalling.name];
-  const abilities = signalling.abilities(own);
-  const { profile, publishers } = abilities.usual;
+export function webrtcBehaviorOf(options: WebrtcOptions): WebrtcBehavior {
+  const signaling = configuredProtocols(options)[0] as SignalingProtocol;
+  const signalingOptions = options[signaling.name];
+  const capabilities = signaling.capabilities(signalingOptions);
+  const { profile, publishers } = capabilities.defaults;
   return {
-    signalling,
-    own,
-    abilities,
-    sends: profileOf(options.publish, profile),
+    signaling,
+    signalingOptions,
+    capabilities,
+    sends: publishProfileOf(options.publish, profile),
     subscription: subscriptionOf(options.subscribe, publishers),
   };
 }

@@ -1,28 +1,28 @@
 // Runs one WebRTC participant's session: the `before` calls, one or more visits as `reconnect` specifies, and the
 // `after` calls. The participant counts as disconnected unless it left its last visit voluntarily.
 
-import { Caller } from '../../http/caller.ts';
+import { HttpSession } from '../../http/caller.ts';
 import { createCookieJar } from '../../http/cookies.ts';
-import { performSteps } from '../../http/steps.ts';
+import { performRequestSteps } from '../../http/steps.ts';
 import { reconnectWaitMs } from '../../websocket/reconnect.ts';
 import type { Endpoint, EndpointContext } from '../endpoint.ts';
-import type { Group } from './group.ts';
-import { GOODBYE_SHARE, Visit } from './visit.ts';
+import type { WebrtcGroup } from './group.ts';
+import { TEARDOWN_GRACE_FRACTION, Visit } from './visit.ts';
 
 /** Fraction of the grace period remaining after teardown that the `after` calls may use. */
-const AFTER_SHARE = 0.8;
+const AFTER_GRACE_FRACTION = 0.8;
 
-export class Participant implements Endpoint {
-  readonly #group: Group;
+export class WebrtcParticipant implements Endpoint {
+  readonly #group: WebrtcGroup;
   readonly #context: EndpointContext;
   readonly #cookies = createCookieJar();
-  readonly #caller: Caller;
+  readonly #caller: HttpSession;
   #visit: Visit | null = null;
 
-  constructor(group: Group, context: EndpointContext) {
+  constructor(group: WebrtcGroup, context: EndpointContext) {
     this.#group = group;
     this.#context = context;
-    this.#caller = new Caller(group.transport, context, this.#cookies);
+    this.#caller = new HttpSession(group.transport, context, this.#cookies);
   }
 
   leave(): void {
@@ -40,34 +40,34 @@ export class Participant implements Endpoint {
     const context = this.#context;
     const caller = this.#caller;
     try {
-      const dueMs = await performSteps(before, { caller, clock, context, dueMs: context.dueMs, place: 'before' });
+      const dueMs = await performRequestSteps(before, { caller, clock, context, dueMs: context.dueMs, phase: 'before' });
       if (dueMs === null && context.leaving === null) context.session?.('lost');
       if (dueMs === null) return;
-      await this.#stay(dueMs);
+      await this.#runVisits(dueMs);
       if (context.leaving === 'now' || after.length === 0) return;
-      caller.leaveBy(clock.nowMs() + context.graceMs * (1 - GOODBYE_SHARE) * AFTER_SHARE);
-      await performSteps(after, { caller, clock, context, dueMs: clock.nowMs(), place: 'after' });
+      caller.leaveBy(clock.nowMs() + context.graceMs * (1 - TEARDOWN_GRACE_FRACTION) * AFTER_GRACE_FRACTION);
+      await performRequestSteps(after, { caller, clock, context, dueMs: clock.nowMs(), phase: 'after' });
     } finally {
       caller.release();
     }
   }
 
-  async #stay(firstMs: number): Promise<void> {
+  async #runVisits(firstMs: number): Promise<void> {
     const { clock, options } = this.#group;
     const { reconnect } = options;
     const context = this.#context;
     let dueMs = firstMs;
     let lost = 0;
-    let isOut = false;
+    let isDisconnected = false;
     while ((await clock.until(dueMs, context.signal)) === 'due' && context.leaving === null) {
       this.#visit = new Visit(this.#group, { context, captured: this.#caller.captured, cookies: this.#cookies, dueMs });
-      const { wasIn, failure } = await this.#visit.run();
+      const { hadJoined, failure } = await this.#visit.run();
       context.session?.(failure === null ? 'over' : 'lost');
-      isOut = failure !== null || (isOut && !wasIn);
-      if (wasIn && reconnect?.resets === true) lost = 0;
+      isDisconnected = failure !== null || (isDisconnected && !hadJoined);
+      if (hadJoined && reconnect?.resets === true) lost = 0;
       if (failure === null || reconnect === undefined || lost >= reconnect.attempts) break;
       dueMs = clock.nowMs() + Math.max(reconnectWaitMs(reconnect, lost++, context.rng.float), failure.retryAfterMs ?? 0);
     }
-    if (isOut) context.thrownOut();
+    if (isDisconnected) context.disconnected();
   }
 }

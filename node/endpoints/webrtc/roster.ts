@@ -6,7 +6,7 @@ import type { Rng } from '../../base/rng.ts';
 /** Further publishers are ignored. */
 const MEMBERS_MAX = 5_000;
 
-export class Roster<Member> {
+export class RoomRoster<Member> {
   readonly #members = new Map<string, Member>();
   readonly #chosen = new Set<string>();
 

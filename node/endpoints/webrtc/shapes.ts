@@ -1,14 +1,14 @@
 // Option schemas shared by the `webrtc` type and its signaling protocols.
 
 import { z } from 'zod';
-import { durationShape } from '../../plan/option-shapes.ts';
+import { durationSchema } from '../../plan/option-shapes.ts';
 
-export const httpUrlShape = z
+export const httpUrlSchema = z
   .string()
   .regex(/^(https?:\/\/.|\$\{)/, 'expected an http:// or https:// URL')
   .describe('May contain ${...}.');
-export const socketUrlShape = z
+export const socketUrlSchema = z
   .string()
   .regex(/^(wss?:\/\/.|\$\{)/, 'expected a ws:// or wss:// URL')
   .describe('May contain ${...}.');
-export const periodShape = durationShape.refine((ms) => ms >= 100, { message: 'at least 100ms' });
+export const periodSchema = durationSchema.refine((ms) => ms >= 100, { message: 'at least 100ms' });

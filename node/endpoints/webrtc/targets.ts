@@ -2,18 +2,18 @@
 // which media usually comes.
 
 import { hostPortOf } from '../../base/host-port.ts';
-import { parseServerUrl, placeText } from '../../webrtc/link/candidate.ts';
-import { behaviorOf, type WebrtcOptions } from './options.ts';
+import { formatIceAddress, parseIceServerUrl } from '../../webrtc/link/candidate.ts';
+import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
 
 export function iceTargetOf(url: string): string {
-  const server = parseServerUrl(url);
-  return server === null ? url : placeText(server);
+  const server = parseIceServerUrl(url);
+  return server === null ? url : formatIceAddress(server);
 }
 
 export function targetsOf(options: WebrtcOptions): string[] {
-  const { signalling, own } = behaviorOf(options);
+  const { signaling, signalingOptions } = webrtcBehaviorOf(options);
   const { before, after, ice, proxy } = options;
-  const urls = signalling.urls(own);
+  const urls = signaling.urls(signalingOptions);
   const media = urls.map((url) => hostPortOf(url)?.replace(/\d+$/, '*'));
   const all = [...urls, ...media, ...ice.servers.map(({ url }) => iceTargetOf(url)), ...[...before, ...after].map(({ url }) => url), proxy];
   return [...new Set(all.filter((target) => target !== undefined))];

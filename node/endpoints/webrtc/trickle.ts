@@ -1,16 +1,16 @@
 // Buffers local ICE candidates until the server has the description they belong to.
 
-export interface Candidate {
+export interface TrickleCandidate {
   /** Null marks the end of candidates. */
   readonly line: string | null;
   readonly mid: string;
 }
 
-type Send = (candidates: readonly Candidate[]) => void;
+type Send = (candidates: readonly TrickleCandidate[]) => void;
 
-export class Trickle {
+export class TrickleBuffer {
   readonly #send: Send;
-  #held: Candidate[] | null = [];
+  #held: TrickleCandidate[] | null = [];
 
   constructor(send: Send) {
     this.#send = send;

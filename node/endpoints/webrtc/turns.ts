@@ -5,16 +5,16 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Peer } from '../../webrtc/types.ts';
 import type { EndpointContext } from '../endpoint.ts';
-import type { Dialogue } from './dialogue.ts';
-import type { Series } from './metrics.ts';
+import type { SignalingClient } from './dialogue.ts';
+import type { VisitSeries } from './metrics.ts';
 
 /** The parts of a visit that speaker turns and data messages use. */
-export interface VisitParts {
+export interface VisitContext {
   readonly name: string;
-  readonly dialogue: Pick<Dialogue, 'at'>;
+  readonly dialogue: Pick<SignalingClient, 'at'>;
   readonly context: Pick<EndpointContext, 'runStartMs' | 'rng' | 'fail'>;
   readonly clock: Clock;
-  readonly series: Series;
+  readonly series: VisitSeries;
 }
 
 interface TurnsOptions {
@@ -28,43 +28,43 @@ export function isTurnOf(name: string, talkers: readonly string[], turn: number)
   return turn % (others.length + 1) === others.filter((other) => other < name).length;
 }
 
-export class Turns {
+export class SpeakerTurns {
   /** The participant's name on the server. */
   name: string;
   /** Returns the names of participants with a microphone. Null if the server does not report them. */
   talkers: (() => readonly string[]) | null = null;
   readonly #options: TurnsOptions;
-  readonly #parts: VisitParts;
+  readonly #visit: VisitContext;
   #isTalking = true;
   /** When the participant started talking, until the server reports it. */
-  #unnamedMs: number | null = null;
+  #talkStartMs: number | null = null;
 
-  constructor(options: TurnsOptions, parts: VisitParts) {
+  constructor(options: TurnsOptions, parts: VisitContext) {
     this.name = parts.name;
     this.#options = options;
-    this.#parts = parts;
+    this.#visit = parts;
   }
 
   begin(peer: Pick<Peer, 'setTalking'>): void {
-    const { clock, context } = this.#parts;
-    this.#take(Math.floor((clock.nowMs() - context.runStartMs) / this.#options.every), peer);
+    const { clock, context } = this.#visit;
+    this.#startTurn(Math.floor((clock.nowMs() - context.runStartMs) / this.#options.every), peer);
   }
 
   /** Called when the server reports this participant as the active speaker. */
-  named(): void {
-    const { series, clock } = this.#parts;
-    if (this.#unnamedMs !== null) series.speakerSwitch.record(clock.nowMs() - this.#unnamedMs);
-    this.#unnamedMs = null;
+  onActiveSpeaker(): void {
+    const { series, clock } = this.#visit;
+    if (this.#talkStartMs !== null) series.speakerSwitch.record(clock.nowMs() - this.#talkStartMs);
+    this.#talkStartMs = null;
   }
 
-  #take(turn: number, peer: Pick<Peer, 'setTalking'>): void {
-    const { dialogue, context, clock } = this.#parts;
+  #startTurn(turn: number, peer: Pick<Peer, 'setTalking'>): void {
+    const { dialogue, context, clock } = this.#visit;
     const isOwn = this.talkers === null ? context.rng.float() < this.#options.share : isTurnOf(this.name, this.talkers(), turn);
     if (isOwn !== this.#isTalking) {
       this.#isTalking = isOwn;
-      this.#unnamedMs = isOwn ? clock.nowMs() : null;
+      this.#talkStartMs = isOwn ? clock.nowMs() : null;
       peer.setTalking(isOwn);
     }
-    dialogue.at(context.runStartMs + (turn + 1) * this.#options.every, () => this.#take(turn + 1, peer));
+    dialogue.at(context.runStartMs + (turn + 1) * this.#options.every, () => this.#startTurn(turn + 1, peer));
   }
 }

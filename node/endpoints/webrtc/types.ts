@@ -6,38 +6,38 @@
 import type { ZodType } from 'zod';
 import type { Problem } from '../../base/errors.ts';
 import type { Rng } from '../../base/rng.ts';
-import type { Call } from '../../http/call.ts';
+import type { CompiledRequest } from '../../http/call.ts';
 import type { CallOptions } from '../../plan/call-shape.ts';
 import type { IceServer } from '../../webrtc/link/types.ts';
-import type { ProfileName } from '../../webrtc/profiles.ts';
-import type { MediaKind, Peer, PeerInit, Profile } from '../../webrtc/types.ts';
-import type { Dialogue } from './dialogue.ts';
-import type { Envelope } from './messages.ts';
+import type { PublishProfileName } from '../../webrtc/profiles.ts';
+import type { Peer, PeerInit, PublishProfile, RtcMediaKind } from '../../webrtc/types.ts';
+import type { SignalingClient } from './dialogue.ts';
+import type { DataEnvelope } from './messages.ts';
 import type { Subscription } from './role.ts';
-import type { Turns } from './turns.ts';
+import type { SpeakerTurns } from './turns.ts';
 
-export interface Signalling<Options = unknown> {
+export interface SignalingProtocol<Options = unknown> {
   readonly name: string;
   readonly options: ZodType<Options>;
   /** Returns the URLs that it contacts, as written in the scenario. */
   urls(options: Options): readonly string[];
-  abilities(options: Options): Abilities;
+  capabilities(options: Options): SignalingCapabilities;
   /** Problem keys are relative to the protocol's options. */
   check?(options: Options): Problem[];
   /** Called once per group in each worker. */
-  prepare(options: Options, group: SignallingGroup): Begin | Promise<Begin>;
+  prepare(options: Options, group: SignalingGroup): SignalingSessionFactory | Promise<SignalingSessionFactory>;
 }
 
-export type Begin = (stage: Stage) => Session;
+export type SignalingSessionFactory = (stage: SignalingHost) => SignalingSession;
 
 /** The features that a protocol supports. A behavior that needs more is rejected before the run. */
-export interface Abilities {
+export interface SignalingCapabilities {
   /** Name used in messages, such as `Janus's audiobridge`. */
   readonly title: string;
-  readonly sends: readonly MediaKind[];
+  readonly sends: readonly RtcMediaKind[];
   readonly publishersMax: number;
   /** Defaults for `publish` and `subscribe`. */
-  readonly usual: { readonly profile: ProfileName; readonly publishers: number };
+  readonly defaults: { readonly profile: PublishProfileName; readonly publishers: number };
   readonly needsSending?: boolean;
   readonly hasData?: boolean;
   /** Its connections always carry data channels, even without `data`. */
@@ -45,11 +45,11 @@ export interface Abilities {
   readonly hasLayers?: boolean;
   readonly hasRestart?: boolean;
   readonly hasTrickle?: boolean;
-  readonly namesRelays?: boolean;
+  readonly advertisesRelays?: boolean;
 }
 
-export interface SignallingGroup {
-  readonly sends: Profile;
+export interface SignalingGroup {
+  readonly sends: PublishProfile;
   readonly subscription: Subscription;
   readonly data: 'none' | 'listens' | 'sends';
   readonly isTrickling: boolean;
@@ -57,11 +57,11 @@ export interface SignallingGroup {
   readonly lacksRelay: boolean;
   readonly wallNowMs: () => number;
   /** Compiles an HTTP call. By default it is a POST that expects 2xx. */
-  readonly compileCall: (written: CallOptions) => Call;
+  readonly compileCall: (written: CallOptions) => CompiledRequest;
 }
 
 /** The signaling session of one visit. */
-export interface Session {
+export interface SignalingSession {
   /** The server cannot detect a departure from a closed socket, so `leave` is also called after a failure. */
   readonly outlivesConnections?: boolean;
   /** Resolves when the signaling needed to join is complete. */
@@ -71,7 +71,7 @@ export interface Session {
   leave(): Promise<void>;
 }
 
-export interface PeerWish {
+export interface OpenPeerOptions {
   /** Whether this connection carries the participant's published media and data messages. */
   readonly isSending: boolean;
   /** The connection may have waited for a publisher, so its join time counts from now instead of from the visit's scheduled start. */
@@ -85,17 +85,17 @@ export interface PeerWish {
   readonly onCandidate?: PeerInit['onCandidate'] | undefined;
   /** Data channels that the protocol defines. Messages use the first. */
   readonly channels?: readonly string[] | null;
-  readonly envelope?: Envelope;
+  readonly envelope?: DataEnvelope;
 }
 
 /** The view of a visit that its signaling session gets. */
-export interface Stage {
+export interface SignalingHost {
   readonly name: string;
   readonly rng: Rng;
-  readonly dialogue: Dialogue;
+  readonly client: SignalingClient;
   /** Null if the participant talks continuously. */
-  readonly turns: Turns | null;
-  openPeer(wish: PeerWish): Peer;
+  readonly turns: SpeakerTurns | null;
+  openPeer(options: OpenPeerOptions): Peer;
   /** Notes that the server has promised media. A visit that then receives none fails. */
   expectMedia(): void;
   /** Notes that streams were requested. Any that `missing` still returns after the timeout are reported, and the visit continues. */

@@ -2,19 +2,19 @@
 // after it, and reconnection. Values captured in `before` are available as ${captured.NAME}.
 
 import { z } from 'zod';
-import { aroundShape } from '../../plan/call-shape.ts';
-import { connectionFields, reconnectShape, sessionFields } from '../../websocket/options.ts';
+import { hookCallSchema } from '../../plan/call-shape.ts';
+import { connectionFields, reconnectSchema, sessionFields } from '../../websocket/options.ts';
 
-export const optionsShape = z.strictObject({
+export const optionsSchema = z.strictObject({
   ...connectionFields,
   ...sessionFields,
   before: z
-    .array(aroundShape)
+    .array(hookCallSchema)
     .max(10)
     .default([])
     .describe('HTTP requests to make before connecting, for example to log in or fetch a token. A failed request ends the session.'),
-  after: z.array(aroundShape).max(10).default([]).describe('HTTP requests to make after leaving.'),
-  reconnect: reconnectShape.optional().describe('Reconnection after a lost connection. By default, the session ends.'),
+  after: z.array(hookCallSchema).max(10).default([]).describe('HTTP requests to make after leaving.'),
+  reconnect: reconnectSchema.optional().describe('Reconnection after a lost connection. By default, the session ends.'),
 });
 
-export type WebsocketOptions = z.output<typeof optionsShape>;
+export type WebsocketOptions = z.output<typeof optionsSchema>;

@@ -11,7 +11,7 @@ export interface TerminalLabel {
 const TERMINAL_ID_BYTES_MAX = 128;
 
 /** Returns null if the request is not supported. */
-export function plainAnswer(request: RequestMessage, terminalLabel: TerminalLabel, name: string | undefined): ResponseMessage | null {
+export function statelessResponse(request: RequestMessage, terminalLabel: TerminalLabel, name: string | undefined): ResponseMessage | null {
   const { roundTripDelayRequest: roundTrip, maintenanceLoopRequest: loop, logicalChannelRateRequest: rate, conferenceRequest } = request;
   if (roundTrip) return { roundTripDelayResponse: { sequenceNumber: roundTrip.sequenceNumber } };
   if (loop && !loop.type.unknownExtension) return { maintenanceLoopReject: { type: loop.type, cause: { canNotPerformLoop: null } } };

@@ -4,40 +4,41 @@
 
 import { OpenLogicalChannel } from '../../wire/h323/h245-channels.ts';
 import { decodePer, encodePer } from '../../wire/per/codec.ts';
-import { commonFormat, type Format, isSameCodec, payloadTypeOf } from './formats.ts';
-import type { Link } from './link.ts';
-import { type Proposal, readProposal, rtcpBeside, SESSION_IDS, writeProposal } from './proposal.ts';
-import type { Receivers } from './receivers.ts';
-import type { Sender } from './sender.ts';
-import type { LocalMedia } from './types.ts';
+import { commonFormat, type H245Format, isSameCodec, payloadTypeOf } from './formats.ts';
+import type { H245Context } from './link.ts';
+import { type ChannelProposal, readProposal, rtcpAddressFor, SESSION_IDS, writeProposal } from './proposal.ts';
+import type { IncomingChannels } from './receivers.ts';
+import type { OutgoingChannel } from './sender.ts';
+import type { H323LocalMedia } from './types.ts';
 
 /** Further proposals are ignored. */
 const PROPOSALS_MAX = 128;
-const offersByMedia = new WeakMap<LocalMedia, readonly Uint8Array[]>();
+const offersByMedia = new WeakMap<H323LocalMedia, readonly Uint8Array[]>();
 
-const encode = (proposal: Proposal): Uint8Array => encodePer(OpenLogicalChannel, writeProposal(proposal));
+const encode = (proposal: ChannelProposal): Uint8Array => encodePer(OpenLogicalChannel, writeProposal(proposal));
 
-function decodeAll(link: Link, items: readonly Uint8Array[]): Proposal[] {
-  const proposals: Proposal[] = [];
+function decodeAll(link: H245Context, items: readonly Uint8Array[]): ChannelProposal[] {
+  const proposals: ChannelProposal[] = [];
   for (const item of items.slice(0, PROPOSALS_MAX)) {
     const decoded = decodePer(OpenLogicalChannel, item);
     if (!decoded.ok) link.owner.count('h245-malformed');
-    const proposal = decoded.ok ? readProposal(decoded.value, link.own.formats) : null;
+    const proposal = decoded.ok ? readProposal(decoded.value, link.localCapabilities.formats) : null;
     if (proposal !== null && proposal.format.kind !== 'content') proposals.push(proposal);
   }
   return proposals;
 }
 
-const sendable = (link: Link, theirs: Format): Format => commonFormat(link.own.formats.find((ours) => isSameCodec(ours, theirs))!, theirs);
+const sendable = (link: H245Context, theirs: H245Format): H245Format =>
+  commonFormat(link.localCapabilities.formats.find((ours) => isSameCodec(ours, theirs))!, theirs);
 
 /** Some peers signal their RTCP port in only one direction. */
-const rtcpOf = (inbound: Proposal | undefined, outbound: Proposal | undefined) =>
-  inbound?.rtcp ?? outbound?.rtcp ?? (outbound?.rtp && rtcpBeside(outbound.rtp));
+const rtcpOf = (inbound: ChannelProposal | undefined, outbound: ChannelProposal | undefined) =>
+  inbound?.rtcp ?? outbound?.rtcp ?? (outbound?.rtp && rtcpAddressFor(outbound.rtp));
 
-export function offerFast({ init: { media }, own }: Link): Uint8Array[] {
+export function offerFastConnect({ init: { media }, localCapabilities }: H245Context): Uint8Array[] {
   let offers = offersByMedia.get(media);
   if (offers === undefined) {
-    offers = own.formats.flatMap((format, index) => {
+    offers = localCapabilities.formats.flatMap((format, index) => {
       if (format.kind === 'content') return [];
       const { rtp, rtcp } = media[format.kind]!;
       const both = { format, sessionId: SESSION_IDS[format.kind], payloadType: payloadTypeOf(format.codec), isNonInterleaved: true, rtcp };
@@ -51,7 +52,12 @@ export function offerFast({ init: { media }, own }: Link): Uint8Array[] {
   return [...offers];
 }
 
-export function answerFast(link: Link, senders: readonly Sender[], receivers: Receivers, items: readonly Uint8Array[]): Uint8Array[] {
+export function answerFastConnect(
+  link: H245Context,
+  senders: readonly OutgoingChannel[],
+  receivers: IncomingChannels,
+  items: readonly Uint8Array[],
+): Uint8Array[] {
   const offers = decodeAll(link, items);
   const answers: Uint8Array[] = [];
   for (const sender of senders) {
@@ -74,7 +80,12 @@ export function answerFast(link: Link, senders: readonly Sender[], receivers: Re
   return answers;
 }
 
-export function takeFast(link: Link, senders: readonly Sender[], receivers: Receivers, items: readonly Uint8Array[]): void {
+export function applyFastConnectAnswer(
+  link: H245Context,
+  senders: readonly OutgoingChannel[],
+  receivers: IncomingChannels,
+  items: readonly Uint8Array[],
+): void {
   const answers = decodeAll(link, items);
   for (const sender of senders) {
     const outbound = answers.find(({ format, isReverse }) => format.kind === sender.kind && !isReverse);

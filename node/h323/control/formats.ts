@@ -4,15 +4,15 @@
 
 import type { AudioCapability, VideoCapability } from '../../wire/h323/h245-capabilities.ts';
 import type { DataType, ModeElement } from '../../wire/h323/h245-channels.ts';
-import { type GenericCapability, numberOf, parameter } from '../../wire/h323/h245-common.ts';
-import type { Channel, ChannelKind, LocalStream } from './types.ts';
+import { type GenericCapability, genericParameter, genericParameterValue } from '../../wire/h323/h245-common.ts';
+import type { ChannelKind, LocalStream, LogicalChannel } from './types.ts';
 
 /** There is one object per codec, so codecs are compared by identity. */
-export type Codec = Channel['codec'];
+export type H245Codec = LogicalChannel['codec'];
 
-export interface Format {
+export interface H245Format {
   readonly kind: ChannelKind;
-  readonly codec: Codec;
+  readonly codec: H245Codec;
   /** For audio, milliseconds per packet. For H.264, the H.241 level number. For H.263, an index into `PICTURES`. */
   readonly size: number;
   /** Video only. */
@@ -21,17 +21,17 @@ export interface Format {
   readonly intervals?: readonly (number | undefined)[];
 }
 
-const PCMU: Codec = { name: 'PCMU', clockRateHz: 8000 };
-const PCMA: Codec = { name: 'PCMA', clockRateHz: 8000 };
-const G722: Codec = { name: 'G722', clockRateHz: 8000 };
-const G7221: Codec = { name: 'G7221', clockRateHz: 16_000 };
-const OPUS: Codec = { name: 'opus', clockRateHz: 48_000 };
-const H263: Codec = { name: 'H263', clockRateHz: 90_000 };
-export const H264: Codec = { name: 'H264', clockRateHz: 90_000 };
+const PCMU: H245Codec = { name: 'PCMU', clockRateHz: 8000 };
+const PCMA: H245Codec = { name: 'PCMA', clockRateHz: 8000 };
+const G722: H245Codec = { name: 'G722', clockRateHz: 8000 };
+const G7221: H245Codec = { name: 'G7221', clockRateHz: 16_000 };
+const OPUS: H245Codec = { name: 'opus', clockRateHz: 48_000 };
+const H263: H245Codec = { name: 'H263', clockRateHz: 90_000 };
+export const H264: H245Codec = { name: 'H264', clockRateHz: 90_000 };
 
 const PAYLOAD_TYPES: Readonly<Record<string, number>> = { PCMU: 0, PCMA: 8, G722: 9, H263: 34, H264: 97, G7221: 102, opus: 111 };
 export const EVENTS_PAYLOAD_TYPE = 101;
-export const payloadTypeOf = (codec: Codec): number => PAYLOAD_TYPES[codec.name]!;
+export const payloadTypeOf = (codec: H245Codec): number => PAYLOAD_TYPES[codec.name]!;
 
 export const OIDS = {
   g7221: '0.0.7.7221.1.0',
@@ -58,8 +58,8 @@ const H263_RATE_MAX = 19_240_000;
 const PICTURES = ['sqcifMPI', 'qcifMPI', 'cifMPI', 'cif4MPI'] as const;
 
 /** Codecs without an H.323 capability are omitted. */
-export function formatsOf(kind: ChannelKind, { codecs, bitsPerSecond, ptimeMs = FRAME_MS }: LocalStream): Format[] {
-  const known: Format[] =
+export function formatsOf(kind: ChannelKind, { codecs, bitsPerSecond, ptimeMs = FRAME_MS }: LocalStream): H245Format[] {
+  const known: H245Format[] =
     kind === 'audio'
       ? [PCMU, PCMA, G722, G7221, OPUS].map((codec) => ({ kind, codec, size: Math.min(256, Math.ceil(ptimeMs) || 1) }))
       : [
@@ -69,30 +69,30 @@ export function formatsOf(kind: ChannelKind, { codecs, bitsPerSecond, ptimeMs = 
   return codecs.flatMap((name) => known.filter(({ codec }) => codec.name === name));
 }
 
-export const isSameCodec = (one: Format, other: Format): boolean => one.kind === other.kind && one.codec === other.codec;
+export const isSameCodec = (one: H245Format, other: H245Format): boolean => one.kind === other.kind && one.codec === other.codec;
 
 /** Returns the highest settings of one codec that both sides allow. */
-export function commonFormat(ours: Format, theirs: Format): Format {
+export function commonFormat(ours: H245Format, theirs: H245Format): H245Format {
   const size = Math.min(ours.size, theirs.size);
   if (ours.bitsPerSecond === undefined) return size === ours.size ? ours : theirs;
   return { ...theirs, size, bitsPerSecond: Math.min(ours.bitsPerSecond, theirs.bitsPerSecond || Infinity) };
 }
 
-function audioCapabilityOf({ codec, size }: Format): AudioCapability {
+function audioCapabilityOf({ codec, size }: H245Format): AudioCapability {
   if (codec === PCMU) return { g711Ulaw64k: size };
   if (codec === PCMA) return { g711Alaw64k: size };
   if (codec === G722) return { g722_64k: size };
   if (codec === OPUS) return { genericAudioCapability: { capabilityIdentifier: { standard: OIDS.opus } } };
-  const collapsing = [parameter(PARAMETER.framesPerPacket, { unsignedMin: Math.ceil(size / FRAME_MS) })];
+  const collapsing = [genericParameter(PARAMETER.framesPerPacket, { unsignedMin: Math.ceil(size / FRAME_MS) })];
   return { genericAudioCapability: { capabilityIdentifier: { standard: OIDS.g7221 }, maxBitRate: G7221_RATE, collapsing } };
 }
 
-function videoCapabilityOf({ codec, size, bitsPerSecond = 0, intervals = [] }: Format): VideoCapability {
+function videoCapabilityOf({ codec, size, bitsPerSecond = 0, intervals = [] }: H245Format): VideoCapability {
   const maxBitRate = Math.max(1, Math.ceil(bitsPerSecond / 100));
   if (codec === H264) {
     const collapsing = [
-      parameter(PARAMETER.profile, { booleanArray: BASELINE_PROFILE }),
-      parameter(PARAMETER.level, { unsignedMin: size }),
+      genericParameter(PARAMETER.profile, { booleanArray: BASELINE_PROFILE }),
+      genericParameter(PARAMETER.level, { unsignedMin: size }),
     ];
     return { genericVideoCapability: { capabilityIdentifier: { standard: OIDS.h264 }, maxBitRate, collapsing } };
   }
@@ -110,17 +110,17 @@ const NO_ANNEXES = {
 };
 const PRESENTATION: GenericCapability = {
   capabilityIdentifier: { standard: OIDS.h239Video },
-  collapsing: [parameter(PARAMETER.roleLabel, { booleanArray: PRESENTATION_ROLE })],
+  collapsing: [genericParameter(PARAMETER.roleLabel, { booleanArray: PRESENTATION_ROLE })],
 };
 
-export function dataTypeOf(format: Format): DataType {
+export function dataTypeOf(format: H245Format): DataType {
   if (format.kind === 'audio') return { audioData: audioCapabilityOf(format) };
   const video = videoCapabilityOf(format);
   if (format.kind === 'video') return { videoData: video };
   return { videoData: { extendedVideoCapability: { videoCapability: [video], videoCapabilityExtension: [PRESENTATION] } } };
 }
 
-function readAudio(audio: AudioCapability): Format[] {
+function readAudio(audio: AudioCapability): H245Format[] {
   const kind = 'audio';
   if (audio.g711Ulaw64k) return [{ kind, codec: PCMU, size: audio.g711Ulaw64k }];
   if (audio.g711Alaw64k) return [{ kind, codec: PCMA, size: audio.g711Alaw64k }];
@@ -128,10 +128,12 @@ function readAudio(audio: AudioCapability): Format[] {
   const { capabilityIdentifier, maxBitRate = G7221_RATE, collapsing } = audio.genericAudioCapability ?? {};
   if (capabilityIdentifier?.standard === OIDS.opus) return [{ kind, codec: OPUS, size: FRAME_MS }];
   if (capabilityIdentifier?.standard !== OIDS.g7221 || (maxBitRate !== G7221_RATE && maxBitRate * 100 !== G7221_RATE)) return [];
-  return [{ kind, codec: G7221, size: FRAME_MS * Math.min(UNSIGNED_MAX, numberOf(collapsing, PARAMETER.framesPerPacket) || 1) }];
+  return [
+    { kind, codec: G7221, size: FRAME_MS * Math.min(UNSIGNED_MAX, genericParameterValue(collapsing, PARAMETER.framesPerPacket) || 1) },
+  ];
 }
 
-function readVideo(kind: ChannelKind, { h263VideoCapability: h263, genericVideoCapability: generic }: VideoCapability): Format[] {
+function readVideo(kind: ChannelKind, { h263VideoCapability: h263, genericVideoCapability: generic }: VideoCapability): H245Format[] {
   if (h263) {
     const intervals = PICTURES.map((picture) => h263[picture]);
     const size = intervals.findLastIndex((interval) => interval !== undefined);
@@ -139,23 +141,23 @@ function readVideo(kind: ChannelKind, { h263VideoCapability: h263, genericVideoC
   }
   if (generic?.capabilityIdentifier.standard !== OIDS.h264) return [];
   // Room systems list High Profile first, as a separate capability with different limits.
-  if (((numberOf(generic.collapsing, PARAMETER.profile) ?? BASELINE_PROFILE) & BASELINE_PROFILE) === 0) return [];
-  const size = Math.min(UNSIGNED_MAX, numberOf(generic.collapsing, PARAMETER.level) ?? LEVEL_3_1);
+  if (((genericParameterValue(generic.collapsing, PARAMETER.profile) ?? BASELINE_PROFILE) & BASELINE_PROFILE) === 0) return [];
+  const size = Math.min(UNSIGNED_MAX, genericParameterValue(generic.collapsing, PARAMETER.level) ?? LEVEL_3_1);
   return [{ kind, codec: H264, size, bitsPerSecond: (generic.maxBitRate ?? 0) * 100 }];
 }
 
 /** Returns the supported formats of a data type. Only content can have several. */
-export function readFormats({ audioData, videoData }: DataType): Format[] {
+export function readFormats({ audioData, videoData }: DataType): H245Format[] {
   if (audioData) return readAudio(audioData);
   const extended = videoData?.extendedVideoCapability;
   if (!extended) return videoData ? readVideo('video', videoData) : [];
   const role = extended.videoCapabilityExtension?.find(({ capabilityIdentifier }) => capabilityIdentifier.standard === OIDS.h239Video);
-  if (!role || ((numberOf(role.collapsing, PARAMETER.roleLabel) ?? PRESENTATION_ROLE) & PRESENTATION_ROLE) === 0) return [];
+  if (!role || ((genericParameterValue(role.collapsing, PARAMETER.roleLabel) ?? PRESENTATION_ROLE) & PRESENTATION_ROLE) === 0) return [];
   const formats = extended.videoCapability.flatMap((video) => readVideo('content', video));
   return formats.filter((format) => format === formats.find(({ codec }) => codec === format.codec));
 }
 
-export function codecOfMode({ type: { audioMode, videoMode } }: ModeElement): Codec | undefined {
+export function codecOfMode({ type: { audioMode, videoMode } }: ModeElement): H245Codec | undefined {
   if (audioMode?.g711Ulaw64k === null) return PCMU;
   if (audioMode?.g711Alaw64k === null) return PCMA;
   if (audioMode?.g722_64k === null) return G722;

@@ -2,8 +2,8 @@
 // the call. Events are queued until `flush`, so that a listener that calls back never finds a procedure half finished.
 
 import type { ControlMessage } from '../../wire/h323/h245.ts';
-import { encodeControl, type OwnCapabilities, ownCapabilities } from './own-capabilities.ts';
-import type { ControlEvent, ControlInit, ControlOwner, ControlRequest } from './types.ts';
+import { encodeControl, type LocalCapabilities, localCapabilities } from './own-capabilities.ts';
+import type { H245Event, H245Request, H245SessionInit, H245SessionOwner } from './types.ts';
 
 /** The responses that can be pending, at most one of each, and the request name under which each result is reported. */
 const WAITS = {
@@ -16,10 +16,10 @@ const WAITS = {
   presentation: 'content',
   hold: 'hold',
   'round-trip': 'round-trip',
-} as const satisfies Record<string, ControlRequest | null>;
-export type Wait = keyof typeof WAITS;
+} as const satisfies Record<string, H245Request | null>;
+export type H245Wait = keyof typeof WAITS;
 
-const CHANNELS: ControlEvent = { kind: 'channels' };
+const CHANNELS: H245Event = { kind: 'channels' };
 
 /** A constant PDU, encoded on first use. */
 export function constantPdu(message: ControlMessage): () => Uint8Array {
@@ -27,21 +27,21 @@ export function constantPdu(message: ControlMessage): () => Uint8Array {
   return () => (pdu ??= encodeControl(message));
 }
 
-export class Link {
-  readonly owner: ControlOwner;
-  readonly init: ControlInit;
-  readonly own: OwnCapabilities;
+export class H245Context {
+  readonly owner: H245SessionOwner;
+  readonly init: H245SessionInit;
+  readonly localCapabilities: LocalCapabilities;
   isOver = false;
   /** Oldest first. */
-  readonly #waits: { readonly wait: Wait; readonly sinceMs: number }[] = [];
-  readonly #events: ControlEvent[] = [];
+  readonly #waits: { readonly wait: H245Wait; readonly sinceMs: number }[] = [];
+  readonly #events: H245Event[] = [];
   #timedFromMs = Infinity;
-  #untoldEnd: { readonly cause: string; readonly detail: string } | null = null;
+  #pendingEnd: { readonly cause: string; readonly detail: string } | null = null;
 
-  constructor(owner: ControlOwner, init: ControlInit) {
+  constructor(owner: H245SessionOwner, init: H245SessionInit) {
     this.owner = owner;
     this.init = init;
-    this.own = ownCapabilities(init);
+    this.localCapabilities = localCapabilities(init);
   }
 
   send(message: ControlMessage | Uint8Array): void {
@@ -49,26 +49,26 @@ export class Link {
   }
 
   /** A wait that is already pending keeps its deadline. */
-  expect(wait: Wait): void {
+  expect(wait: H245Wait): void {
     if (!this.isExpecting(wait)) this.#waits.push({ wait, sinceMs: this.owner.nowMs() });
   }
 
-  isExpecting(wait: Wait): boolean {
+  isExpecting(wait: H245Wait): boolean {
     return this.#waits.some((one) => one.wait === wait);
   }
 
   /** Cancels a wait without reporting it, and returns its start time. */
-  forget(wait: Wait): number | undefined {
+  cancelWait(wait: H245Wait): number | undefined {
     const index = this.#waits.findIndex((one) => one.wait === wait);
     return index < 0 ? undefined : this.#waits.splice(index, 1)[0]!.sinceMs;
   }
 
   /** Completes a wait and reports the result. Does nothing unless it is pending. */
-  settle(wait: Wait, refusal: string | null = null): void {
-    const sinceMs = this.forget(wait);
+  settle(wait: H245Wait, rejection: string | null = null): void {
+    const sinceMs = this.cancelWait(wait);
     const request = WAITS[wait];
     if (sinceMs !== undefined && request !== null)
-      this.tell({ kind: 'response', request, responseMs: this.owner.nowMs() - sinceMs, refusal });
+      this.emit({ kind: 'response', request, responseMs: this.owner.nowMs() - sinceMs, refusal: rejection });
   }
 
   startTimers(): void {
@@ -80,34 +80,34 @@ export class Link {
     return oldest === undefined || this.isOver ? Infinity : Math.max(oldest.sinceMs, this.#timedFromMs) + this.init.timeoutMs;
   }
 
-  overdue(): Wait | undefined {
+  overdue(): H245Wait | undefined {
     return this.dueMs() <= this.owner.nowMs() ? this.#waits[0]?.wait : undefined;
   }
 
-  tell(event: ControlEvent): void {
+  emit(event: H245Event): void {
     if (!this.isOver) this.#events.push(event);
   }
 
-  tellChannels(): void {
-    if (!this.#events.includes(CHANNELS)) this.tell(CHANNELS);
+  emitChannels(): void {
+    if (!this.#events.includes(CHANNELS)) this.emit(CHANNELS);
   }
 
   endWith(cause: string, detail: string): void {
-    if (!this.isOver) this.#untoldEnd = { cause, detail };
+    if (!this.isOver) this.#pendingEnd = { cause, detail };
     this.isOver = true;
   }
 
   /** Stops all further messages and events. */
   close(): void {
     this.isOver = true;
-    this.#untoldEnd = null;
+    this.#pendingEnd = null;
     this.#events.length = 0;
   }
 
   flush(): void {
     for (let event = this.#events.shift(); event !== undefined; event = this.#events.shift()) this.owner.onControl(event);
-    const end = this.#untoldEnd;
-    this.#untoldEnd = null;
+    const end = this.#pendingEnd;
+    this.#pendingEnd = null;
     if (end !== null) this.owner.onControlEnd(end.cause, end.detail);
   }
 }

@@ -2,7 +2,7 @@
 // may start it at any time, also simultaneously. A duplicate request gets a second response, although the standard
 // treats it as an error, because callers repeat what they sent in a Setup.
 
-import { constantPdu, type Link } from './link.ts';
+import { constantPdu, type H245Context } from './link.ts';
 
 /** H.323, Table 1: a terminal without an MC, and an MCU that mixes all media. */
 const TERMINAL_TYPES = { terminal: 50, mcu: 190 } as const;
@@ -14,15 +14,15 @@ const NUMBERS = 2 ** 24;
 const youAreMaster = constantPdu({ response: { masterSlaveDeterminationAck: { decision: { master: null } } } });
 const youAreSlave = constantPdu({ response: { masterSlaveDeterminationAck: { decision: { slave: null } } } });
 
-export class MasterSlave {
+export class MasterSlaveDetermination {
   /** Null until determined. */
   isMaster: boolean | null = null;
-  readonly #link: Link;
+  readonly #link: H245Context;
   #state: 'idle' | 'outgoing' | 'incoming' = 'idle';
   #number: number;
   #tieCount = 0;
 
-  constructor(link: Link) {
+  constructor(link: H245Context) {
     this.#link = link;
     this.#number = this.#draw();
   }
@@ -36,14 +36,14 @@ export class MasterSlave {
     if (this.#state !== 'idle') return;
     this.#state = 'outgoing';
     this.#tieCount = 0;
-    this.#ask();
+    this.#sendRequest();
   }
 
   /** Resends the request if the peer has not responded. */
   repeat(): void {
     if (this.#state !== 'outgoing') return;
-    this.#link.forget('MSD');
-    this.#ask();
+    this.#link.cancelWait('MSD');
+    this.#sendRequest();
   }
 
   onRequest(terminalType: number, number: number): void {
@@ -70,7 +70,7 @@ export class MasterSlave {
     if (this.#state !== 'outgoing') return;
     if (++this.#tieCount === TIES_MAX) return this.#fail('tie', `master-slave determination was a tie ${TIES_MAX} times`);
     this.#number = this.#draw();
-    this.#ask();
+    this.#sendRequest();
   }
 
   onTimeout(): void {
@@ -82,7 +82,7 @@ export class MasterSlave {
     return Math.floor(this.#link.owner.random() * NUMBERS);
   }
 
-  #ask(): void {
+  #sendRequest(): void {
     const terminalType = TERMINAL_TYPES[this.#link.init.role];
     this.#link.expect('MSD');
     this.#link.send({ request: { masterSlaveDetermination: { terminalType, statusDeterminationNumber: this.#number } } });
@@ -93,8 +93,8 @@ export class MasterSlave {
     this.#link.send(isMaster ? youAreSlave() : youAreMaster());
   }
 
-  #fail(refusal: string, detail: string): void {
-    this.#link.settle('MSD', refusal);
-    this.#link.endWith(`msd-${refusal}`, detail);
+  #fail(rejection: string, detail: string): void {
+    this.#link.settle('MSD', rejection);
+    this.#link.endWith(`msd-${rejection}`, detail);
   }
 }

@@ -4,30 +4,30 @@
 import { type ControlMessage, MultimediaSystemControlMessage } from '../../wire/h323/h245.ts';
 import type { Capability, TerminalCapabilitySet } from '../../wire/h323/h245-capabilities.ts';
 import { encodePer } from '../../wire/per/codec.ts';
-import { dataTypeOf, EVENTS_PAYLOAD_TYPE, type Format, formatsOf, H264, OIDS } from './formats.ts';
-import type { ControlInit } from './types.ts';
+import { dataTypeOf, EVENTS_PAYLOAD_TYPE, formatsOf, type H245Format, H264, OIDS } from './formats.ts';
+import type { H245SessionInit } from './types.ts';
 
-export interface OwnCapabilities {
+export interface LocalCapabilities {
   /** In order of preference. */
-  readonly formats: readonly Format[];
+  readonly formats: readonly H245Format[];
   /** The complete encoded request, with sequence number 1. */
   readonly pdu: Uint8Array;
 }
 
-export const KINDS = ['audio', 'video', 'content'] as const;
+export const CHANNEL_KINDS = ['audio', 'video', 'content'] as const;
 /** Offset of the sequence number in any encoded terminalCapabilitySet request. */
-export const SEQUENCE_NUMBER_AT = 2;
+export const SEQUENCE_NUMBER_OFFSET = 2;
 
 const PROTOCOL = '0.0.8.245.0.15';
 /** Advertised generously, because some peers treat a codec as unsupported instead of shortening their packets. */
 const RECEIVED_PTIME_MS = 60;
 /** Cache size. A worker needs about one set per group. */
 const SETS_MAX = 64;
-const sets = new Map<string, OwnCapabilities>();
+const sets = new Map<string, LocalCapabilities>();
 
 export const encodeControl = (message: ControlMessage): Uint8Array => encodePer(MultimediaSystemControlMessage, message);
 
-export const emptySet = (sequenceNumber: number): Uint8Array =>
+export const emptyCapabilitySet = (sequenceNumber: number): Uint8Array =>
   encodeControl({ request: { terminalCapabilitySet: { sequenceNumber, protocolIdentifier: PROTOCOL } } });
 
 function multiplexOf(isMcu: boolean, hasH264: boolean): TerminalCapabilitySet['multiplexCapability'] {
@@ -50,17 +50,17 @@ function multiplexOf(isMcu: boolean, hasH264: boolean): TerminalCapabilitySet['m
   };
 }
 
-function capabilityOf(format: Format): Capability {
+function capabilityOf(format: H245Format): Capability {
   if (format.kind !== 'audio') return { receiveVideoCapability: dataTypeOf(format).videoData };
   return { receiveAudioCapability: dataTypeOf({ ...format, size: Math.max(format.size, RECEIVED_PTIME_MS) }).audioData };
 }
 
-function build({ media, role }: ControlInit): OwnCapabilities {
-  const formats = KINDS.flatMap((kind) => {
+function build({ media, role }: H245SessionInit): LocalCapabilities {
+  const formats = CHANNEL_KINDS.flatMap((kind) => {
     const stream = media[kind];
     return stream === null ? [] : formatsOf(kind, stream);
   });
-  const alternatives = KINDS.map((kind) => formats.filter((format) => format.kind === kind).map(capabilityOf));
+  const alternatives = CHANNEL_KINDS.map((kind) => formats.filter((format) => format.kind === kind).map(capabilityOf));
   if (media.content !== null) alternatives.push([{ genericControlCapability: { capabilityIdentifier: { standard: OIDS.h239Control } } }]);
   alternatives.push([{ receiveUserInputCapability: { basicString: null } }, { receiveUserInputCapability: { dtmf: null } }]);
   if (media.hasTelephoneEvents) {
@@ -80,9 +80,9 @@ function build({ media, role }: ControlInit): OwnCapabilities {
   return { formats, pdu: encodeControl({ request: { terminalCapabilitySet } }) };
 }
 
-export function ownCapabilities(init: ControlInit): OwnCapabilities {
+export function localCapabilities(init: H245SessionInit): LocalCapabilities {
   let key = `${init.role} ${init.media.hasTelephoneEvents}`;
-  for (const kind of KINDS) {
+  for (const kind of CHANNEL_KINDS) {
     const stream = init.media[kind];
     if (stream !== null) key += ` ${kind} ${stream.codecs} ${stream.bitsPerSecond} ${stream.ptimeMs}`;
   }

@@ -3,12 +3,12 @@
 // combination rejects the channel. A bridge sends the same set in every call, so results are cached by PDU.
 
 import type { Capability, TerminalCapabilitySet } from '../../wire/h323/h245-capabilities.ts';
-import { type Format, OIDS, readFormats } from './formats.ts';
-import { SEQUENCE_NUMBER_AT } from './own-capabilities.ts';
+import { type H245Format, OIDS, readFormats } from './formats.ts';
+import { SEQUENCE_NUMBER_OFFSET } from './own-capabilities.ts';
 
 interface Entry {
   /** Formats that the peer can receive, in its order of preference. */
-  readonly formats: readonly Format[];
+  readonly formats: readonly H245Format[];
   readonly eventsPayloadType: number | undefined;
   /** The peer accepts DTMF as `signal`. Every peer accepts `alphanumeric`. */
   readonly hasSignal: boolean;
@@ -28,9 +28,9 @@ export interface PeerCapabilities extends Entry, Tables {}
 /** Maximum number of entries plus descriptor references, which limits the memory per call. */
 const ITEMS_MAX = 2048;
 /** The cache is searched linearly. */
-const DIGESTS_MAX = 16;
+const CACHE_SIZE_MAX = 16;
 const REQUEST_FIRST_BYTE = 0x02;
-const digests: { readonly pdu: Buffer; readonly capabilities: PeerCapabilities }[] = [];
+const cache: { readonly pdu: Buffer; readonly capabilities: PeerCapabilities }[] = [];
 
 function entryOf(capability: Capability): Entry {
   return {
@@ -58,7 +58,7 @@ function summarize(tables: Tables): PeerCapabilities | null {
 }
 
 /** Parses and caches a capability set. `pdu` is the encoded request. Returns null if the set is too large. */
-export function digest(set: TerminalCapabilitySet, pdu: Uint8Array): PeerCapabilities | null {
+export function parsePeerCapabilities(set: TerminalCapabilitySet, pdu: Uint8Array): PeerCapabilities | null {
   const packetization = set.multiplexCapability?.h2250Capability?.mediaPacketizationCapability;
   const capabilities = summarize({
     entries: new Map(set.capabilityTable?.map((one) => [one.capabilityTableEntryNumber, one.capability ? entryOf(one.capability) : null])),
@@ -67,7 +67,7 @@ export function digest(set: TerminalCapabilitySet, pdu: Uint8Array): PeerCapabil
     ),
     hasNonInterleaved: packetization?.rtpPayloadType?.some(({ payloadDescriptor }) => payloadDescriptor.oid === OIDS.nonInterleaved),
   });
-  if (capabilities !== null && digests.unshift({ pdu: Buffer.from(pdu), capabilities }) > DIGESTS_MAX) digests.pop();
+  if (capabilities !== null && cache.unshift({ pdu: Buffer.from(pdu), capabilities }) > CACHE_SIZE_MAX) cache.pop();
   return capabilities;
 }
 
@@ -75,17 +75,17 @@ export function digest(set: TerminalCapabilitySet, pdu: Uint8Array): PeerCapabil
  * Looks up the request at the start of `bytes` in the cache, ignoring its sequence number. A prefix match suffices,
  * because PER is self-delimiting.
  */
-export function knownDigest(bytes: Uint8Array): (typeof digests)[number] | undefined {
+export function findCachedCapabilities(bytes: Uint8Array): (typeof cache)[number] | undefined {
   if (bytes[0] !== REQUEST_FIRST_BYTE) return undefined;
-  const from = SEQUENCE_NUMBER_AT + 1;
-  return digests.find(({ pdu }) => pdu.length <= bytes.length && pdu[1] === bytes[1] && pdu.compare(bytes, from, pdu.length, from) === 0);
+  const from = SEQUENCE_NUMBER_OFFSET + 1;
+  return cache.find(({ pdu }) => pdu.length <= bytes.length && pdu[1] === bytes[1] && pdu.compare(bytes, from, pdu.length, from) === 0);
 }
 
-export const isEmptySet = ({ entries, descriptors }: PeerCapabilities): boolean => entries.size + descriptors.size === 0;
+export const isEmptyCapabilitySet = ({ entries, descriptors }: PeerCapabilities): boolean => entries.size + descriptors.size === 0;
 
 /** Merges a later set into the previous one. Returns null if the result is too large. */
-export function updated(old: PeerCapabilities | null, change: PeerCapabilities): PeerCapabilities | null {
-  if (old === null || old === change || isEmptySet(change)) return change;
+export function mergeCapabilities(old: PeerCapabilities | null, change: PeerCapabilities): PeerCapabilities | null {
+  if (old === null || old === change || isEmptyCapabilitySet(change)) return change;
   return summarize({
     entries: new Map([...old.entries, ...change.entries]),
     descriptors: new Map([...old.descriptors, ...change.descriptors]),

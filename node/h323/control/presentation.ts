@@ -2,12 +2,12 @@
 // gives it up on request. If both sides request it at once, the higher random number wins. The local content channel is
 // open only while the token is held; the peer's is always accepted.
 
-import { type GenericMessage, numberOf, parameter } from '../../wire/h323/h245-common.ts';
+import { type GenericMessage, genericParameter, genericParameterValue } from '../../wire/h323/h245-common.ts';
 import { OIDS } from './formats.ts';
-import type { Link } from './link.ts';
+import type { H245Context } from './link.ts';
 import type { PeerCapabilities } from './peer-capabilities.ts';
-import type { Receivers } from './receivers.ts';
-import type { Sender } from './sender.ts';
+import type { IncomingChannels } from './receivers.ts';
+import type { OutgoingChannel } from './sender.ts';
 
 const MESSAGE = { flowReleaseRequest: 1, flowReleaseResponse: 2, request: 3, response: 4, release: 5, indicateOwner: 6 } as const;
 const PARAMETER = { channelId: 42, symmetryBreaking: 43, terminalLabel: 44, acknowledge: 126, reject: 127 } as const;
@@ -16,41 +16,42 @@ const SYMMETRY_MAX = 127;
 /** Parameters keep the given order, which H.239 prescribes. A null value is a logical parameter. */
 function messageOf(name: keyof typeof MESSAGE, values: Partial<Record<keyof typeof PARAMETER, number | null>>): GenericMessage {
   const messageContent = Object.entries(values).map(([key, value]) =>
-    parameter(PARAMETER[key as keyof typeof PARAMETER], value === null ? { logical: null } : { unsignedMin: value & 0xffff }),
+    genericParameter(PARAMETER[key as keyof typeof PARAMETER], value === null ? { logical: null } : { unsignedMin: value & 0xffff }),
   );
   return { messageIdentifier: { standard: OIDS.h239Message }, subMessageIdentifier: MESSAGE[name], messageContent };
 }
 
-export class Presentation {
+export class H239Presentation {
   /** Assigned by an MCU: 256 times the MCU number, plus the terminal number. */
   terminalLabel = 0;
-  readonly #link: Link;
-  readonly #sender: Sender;
+  readonly #link: H245Context;
+  readonly #sender: OutgoingChannel;
   #isWanted = false;
   #token: 'none' | 'asked' | 'owned' | 'announced' = 'none';
   #symmetryBreaking = 0;
   #channelId = 0;
 
-  constructor(link: Link, sender: Sender) {
+  constructor(link: H245Context, sender: OutgoingChannel) {
     this.#link = link;
     this.#sender = sender;
   }
 
-  want(isWanted: boolean): void {
+  setWanted(isWanted: boolean): void {
     this.#isWanted = isWanted;
     if (isWanted) this.#sender.retry();
     else this.release();
   }
 
   /** `peer` is null while no channel can be opened. */
-  advance(peer: PeerCapabilities | null, isMaster: boolean, receivers: Receivers): void {
+  advance(peer: PeerCapabilities | null, isMaster: boolean, receivers: IncomingChannels): void {
     const sender = this.#sender;
     if (!this.#isWanted) {
       if (sender.closingNumber === null) this.#link.settle('presentation');
       return;
     }
     if (peer === null || this.#token === 'asked') return;
-    if (this.#token === 'none') return sender.candidates(peer, isMaster).length > 0 ? this.#ask() : this.#giveUp('no-common-codec');
+    if (this.#token === 'none')
+      return sender.candidates(peer, isMaster).length > 0 ? this.#requestToken() : this.#giveUp('no-common-codec');
     sender.open(peer, isMaster, receivers);
     if (sender.failure !== null) return this.#giveUp(sender.failure.refusal);
     if (!sender.isOpen()) return;
@@ -63,7 +64,7 @@ export class Presentation {
     this.#sender.close();
     if (this.#token === 'none' || this.#token === 'asked') return;
     this.#token = 'none';
-    this.#link.send({ command: { genericCommand: messageOf('release', this.#names()) } });
+    this.#link.send({ command: { genericCommand: messageOf('release', this.#identifiers()) } });
   }
 
   onTimeout(): void {
@@ -73,9 +74,9 @@ export class Presentation {
   }
 
   /** Handles an H.239 message. Returns false for any other message. */
-  maybeTake({ messageIdentifier, subMessageIdentifier, messageContent }: GenericMessage): boolean {
+  tryHandle({ messageIdentifier, subMessageIdentifier, messageContent }: GenericMessage): boolean {
     if (messageIdentifier.standard !== OIDS.h239Message) return false;
-    const read = (name: keyof typeof PARAMETER): number => numberOf(messageContent, PARAMETER[name]) ?? 0;
+    const read = (name: keyof typeof PARAMETER): number => genericParameterValue(messageContent, PARAMETER[name]) ?? 0;
     const channelId = read('channelId');
     if (subMessageIdentifier === MESSAGE.request) this.#onRequest(read('terminalLabel'), channelId, read('symmetryBreaking'));
     else if (subMessageIdentifier === MESSAGE.response) this.#onResponse(read('acknowledge') !== 0);
@@ -87,7 +88,7 @@ export class Presentation {
 
   #onRequest(terminalLabel: number, channelId: number, symmetryBreaking: number): void {
     const isContested = this.#token === 'asked';
-    if (isContested && symmetryBreaking === this.#symmetryBreaking) return this.#ask();
+    if (isContested && symmetryBreaking === this.#symmetryBreaking) return this.#requestToken();
     const verdict = isContested && symmetryBreaking < this.#symmetryBreaking ? 'reject' : 'acknowledge';
     // The loser of a simultaneous request finds out from the response to its own request.
     if (this.#token === 'owned' || this.#token === 'announced') {
@@ -104,26 +105,28 @@ export class Presentation {
     else if (!isGranted) this.#giveUp('rejected');
   }
 
-  #names(): { terminalLabel: number; channelId: number } {
+  #identifiers(): { terminalLabel: number; channelId: number } {
     return { terminalLabel: this.terminalLabel, channelId: this.#channelId };
   }
 
-  #ask(): void {
+  #requestToken(): void {
     this.#token = 'asked';
     this.#channelId = this.#sender.nextNumber();
     this.#symmetryBreaking = 1 + Math.floor(this.#link.owner.random() * SYMMETRY_MAX);
-    this.#link.send({ request: { genericRequest: messageOf('request', { ...this.#names(), symmetryBreaking: this.#symmetryBreaking }) } });
+    this.#link.send({
+      request: { genericRequest: messageOf('request', { ...this.#identifiers(), symmetryBreaking: this.#symmetryBreaking }) },
+    });
   }
 
   #announce(logicalChannelNumber: number): void {
     this.#token = 'announced';
     this.#channelId = logicalChannelNumber;
     this.#link.send({ indication: { miscellaneousIndication: { logicalChannelNumber, type: { logicalChannelActive: null } } } });
-    this.#link.send({ indication: { genericIndication: messageOf('indicateOwner', this.#names()) } });
+    this.#link.send({ indication: { genericIndication: messageOf('indicateOwner', this.#identifiers()) } });
   }
 
-  #giveUp(refusal: string): void {
-    this.want(false);
-    this.#link.settle('presentation', refusal);
+  #giveUp(rejection: string): void {
+    this.setWanted(false);
+    this.#link.settle('presentation', rejection);
   }
 }

@@ -3,21 +3,21 @@
 
 import type { H2250LogicalChannelParameters, OpenLogicalChannel } from '../../wire/h323/h245-channels.ts';
 import type { TransportAddress } from '../../wire/h323/h245-common.ts';
-import { type Address, fromTransport, ipBytesOf } from '../addresses.ts';
-import { dataTypeOf, type Format, H264, isSameCodec, OIDS, payloadTypeOf, readFormats } from './formats.ts';
+import { fromTransport, type H323Address, ipBytesOf } from '../addresses.ts';
+import { dataTypeOf, type H245Format, H264, isSameCodec, OIDS, payloadTypeOf, readFormats } from './formats.ts';
 
-export interface Proposal {
+export interface ChannelProposal {
   readonly number: number;
   readonly isReverse: boolean;
-  readonly format: Format;
+  readonly format: H245Format;
   /** 0 lets the master choose. */
   readonly sessionId: number;
   readonly payloadType: number;
   /** H.264 non-interleaved mode. Otherwise single NAL unit mode. */
   readonly isNonInterleaved: boolean;
   /** Addresses of the PDU's sender. */
-  readonly rtp: Address | null;
-  readonly rtcp: Address | null;
+  readonly rtp: H323Address | null;
+  readonly rtcp: H323Address | null;
 }
 
 /** H.323 fixes the first two. The third is the local choice when acting as master. */
@@ -25,20 +25,20 @@ export const SESSION_IDS = { audio: 1, video: 2, content: 32 } as const;
 const DYNAMIC_PAYLOAD_TYPE_MIN = 96;
 const NO_FORWARD = { dataType: { nullData: null }, multiplexParameters: { none: null } };
 
-export function writeAddress({ host, port }: Address): TransportAddress {
-  const place = { network: ipBytesOf(host), tsapIdentifier: port };
-  return { unicastAddress: place.network.length === 4 ? { iPAddress: place } : { iP6Address: place } };
+export function writeAddress({ host, port }: H323Address): TransportAddress {
+  const address = { network: ipBytesOf(host), tsapIdentifier: port };
+  return { unicastAddress: address.network.length === 4 ? { iPAddress: address } : { iP6Address: address } };
 }
 
-export function readAddress(value: TransportAddress | undefined): Address | null {
-  const place = value?.unicastAddress?.iPAddress ?? value?.unicastAddress?.iP6Address;
-  return place ? fromTransport({ ipAddress: { ip: place.network, port: place.tsapIdentifier } }) : null;
+export function readAddress(value: TransportAddress | undefined): H323Address | null {
+  const address = value?.unicastAddress?.iPAddress ?? value?.unicastAddress?.iP6Address;
+  return address ? fromTransport({ ipAddress: { ip: address.network, port: address.tsapIdentifier } }) : null;
 }
 
-export const rtcpBeside = ({ host, port }: Address): Address => ({ host, port: Math.min(65535, port + 1) });
-export const rtpBeside = ({ host, port }: Address): Address => ({ host, port: Math.max(1, port - 1) });
+export const rtcpAddressFor = ({ host, port }: H323Address): H323Address => ({ host, port: Math.min(65535, port + 1) });
+export const rtpAddressFor = ({ host, port }: H323Address): H323Address => ({ host, port: Math.max(1, port - 1) });
 
-export function writeProposal(proposal: Proposal): OpenLogicalChannel {
+export function writeProposal(proposal: ChannelProposal): OpenLogicalChannel {
   const { number, format, payloadType, rtp, rtcp } = proposal;
   const oid = proposal.isNonInterleaved ? OIDS.nonInterleaved : OIDS.singleNalUnit;
   const h2250LogicalChannelParameters: H2250LogicalChannelParameters = {
@@ -58,7 +58,7 @@ export function writeProposal(proposal: Proposal): OpenLogicalChannel {
 }
 
 /** Returns null unless the PDU describes one RTP direction with a codec in `ours`. */
-export function readProposal(pdu: OpenLogicalChannel, ours: readonly Format[]): Proposal | null {
+export function readProposal(pdu: OpenLogicalChannel, ours: readonly H245Format[]): ChannelProposal | null {
   const { forwardLogicalChannelParameters: forward, reverseLogicalChannelParameters: reverse } = pdu;
   if (reverse && forward.dataType.nullData === undefined) return null;
   const { dataType, multiplexParameters } = reverse ?? forward;

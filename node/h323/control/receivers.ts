@@ -2,16 +2,16 @@
 // several channels of one kind are open, the newest applies, because a peer may open the next before closing the last.
 
 import type { OpenLogicalChannel, OpenLogicalChannelReject } from '../../wire/h323/h245-channels.ts';
-import type { Address } from '../addresses.ts';
+import type { H323Address } from '../addresses.ts';
 import { EVENTS_PAYLOAD_TYPE } from './formats.ts';
-import type { Link } from './link.ts';
-import { type Proposal, readProposal, rtpBeside, SESSION_IDS, writeAddress } from './proposal.ts';
-import type { Channel, ChannelKind } from './types.ts';
+import type { H245Context } from './link.ts';
+import { type ChannelProposal, readProposal, rtpAddressFor, SESSION_IDS, writeAddress } from './proposal.ts';
+import type { ChannelKind, LogicalChannel } from './types.ts';
 
-interface Receiver {
+interface IncomingChannel {
   readonly number: number;
   readonly sessionId: number;
-  readonly channel: Channel;
+  readonly channel: LogicalChannel;
 }
 
 /** Three media kinds with a replacement each, plus two spare. */
@@ -19,35 +19,44 @@ const OPEN_MAX = 8;
 /** Maximum number of consecutive rejections. */
 const REJECTED_MAX = 64;
 
-export class Receivers {
-  readonly #link: Link;
-  #open: readonly Receiver[] = [];
+export class IncomingChannels {
+  readonly #link: H245Context;
+  #open: readonly IncomingChannel[] = [];
   #rejectedCount = 0;
 
-  constructor(link: Link) {
+  constructor(link: H245Context) {
     this.#link = link;
   }
 
-  of(kind: ChannelKind): Receiver | undefined {
+  of(kind: ChannelKind): IncomingChannel | undefined {
     return this.#open.findLast(({ channel }) => channel.kind === kind);
   }
 
   /** Adds a channel and returns its session ID. */
-  add({ number, format: { kind, codec, size }, payloadType, sessionId: wishedId }: Proposal, rtcp: Address): number {
+  add({ number, format: { kind, codec, size }, payloadType, sessionId: requestedId }: ChannelProposal, rtcp: H323Address): number {
     const ptimeMs = kind === 'audio' ? size : null;
     // Accepts telephone events even if they were not offered, because gateways send DTMF as they are configured to.
     const dtmfPayloadType = kind === 'audio' && payloadType !== EVENTS_PAYLOAD_TYPE ? EVENTS_PAYLOAD_TYPE : null;
-    const channel: Channel = { kind, direction: 'receive', codec, payloadType, ptimeMs, dtmfPayloadType, rtp: rtpBeside(rtcp), rtcp };
-    const sessionId = wishedId || SESSION_IDS[kind];
+    const channel: LogicalChannel = {
+      kind,
+      direction: 'receive',
+      codec,
+      payloadType,
+      ptimeMs,
+      dtmfPayloadType,
+      rtp: rtpAddressFor(rtcp),
+      rtcp,
+    };
+    const sessionId = requestedId || SESSION_IDS[kind];
     this.#open = this.#open.filter((one) => one.number !== number).concat({ number, sessionId, channel });
     if (this.#open.length > OPEN_MAX) this.#link.endWith('too-many-channels', `the peer opened more than ${OPEN_MAX} channels`);
-    this.#link.tellChannels();
+    this.#link.emitChannels();
     return sessionId;
   }
 
   onOpen(pdu: OpenLogicalChannel): void {
     const { forwardLogicalChannelNumber } = pdu;
-    const proposal = readProposal(pdu, this.#link.own.formats);
+    const proposal = readProposal(pdu, this.#link.localCapabilities.formats);
     if (proposal === null || proposal.isReverse) return this.#reject(forwardLogicalChannelNumber, { dataTypeNotSupported: null });
     if (proposal.rtcp === null) return this.#reject(forwardLogicalChannelNumber, { unspecified: null });
     this.#rejectedCount = 0;
@@ -60,7 +69,7 @@ export class Receivers {
 
   onClose(number: number): void {
     const rest = this.#open.filter((one) => one.number !== number);
-    if (rest.length < this.#open.length) this.#link.tellChannels();
+    if (rest.length < this.#open.length) this.#link.emitChannels();
     this.#open = rest;
     this.#link.send({ response: { closeLogicalChannelAck: { forwardLogicalChannelNumber: number } } });
   }

@@ -3,36 +3,36 @@
 // rejection. The session decides when the channel is needed.
 
 import type { OpenLogicalChannelAck } from '../../wire/h323/h245-channels.ts';
-import type { Address } from '../addresses.ts';
-import { type Codec, commonFormat, type Format, isSameCodec, payloadTypeOf } from './formats.ts';
-import type { Link } from './link.ts';
+import type { H323Address } from '../addresses.ts';
+import { commonFormat, type H245Codec, type H245Format, isSameCodec, payloadTypeOf } from './formats.ts';
+import type { H245Context } from './link.ts';
 import type { PeerCapabilities } from './peer-capabilities.ts';
-import { type Proposal, readAddress, rtcpBeside, SESSION_IDS, writeProposal } from './proposal.ts';
-import type { Receivers } from './receivers.ts';
-import type { Channel, ChannelKind } from './types.ts';
+import { type ChannelProposal, readAddress, rtcpAddressFor, SESSION_IDS, writeProposal } from './proposal.ts';
+import type { IncomingChannels } from './receivers.ts';
+import type { ChannelKind, LogicalChannel } from './types.ts';
 
 /** Each kind cycles through a separate range of channel numbers, above those of the Fast Connect proposals. */
 const FIRST_NUMBERS = { audio: 101, video: 1101, content: 2101 } as const;
-const NUMBERS_A_KIND = 1000;
+const NUMBERS_PER_KIND = 1000;
 /** A peer that counts G.722 frames in tens of milliseconds must not receive a packet every 2 ms. */
 const PTIME_MS_MIN = 10;
 
-export class Sender {
+export class OutgoingChannel {
   readonly kind: ChannelKind;
   /** The channel that is open or requested. It has the peer's addresses once it is open. */
-  proposal: Proposal | null = null;
+  proposal: ChannelProposal | null = null;
   /** Why no channel can be opened. Cleared when the peer sends new capabilities. */
   failure: { readonly refusal: string; readonly detail: string } | null = null;
   /** Number of the last closed channel, until the close is acknowledged. */
   closingNumber: number | null = null;
-  readonly #link: Link;
+  readonly #link: H245Context;
   #openedCount = 0;
   #sessionId = 0;
-  #rejected: readonly { readonly codec: Codec; readonly cause: string }[] = [];
-  #requestedCodec: Codec | null = null;
+  #rejected: readonly { readonly codec: H245Codec; readonly cause: string }[] = [];
+  #requestedCodec: H245Codec | null = null;
   #flowBitsPerSecond = Infinity;
 
-  constructor(link: Link, kind: ChannelKind) {
+  constructor(link: H245Context, kind: ChannelKind) {
     this.#link = link;
     this.kind = kind;
   }
@@ -42,10 +42,10 @@ export class Sender {
   }
 
   nextNumber(): number {
-    return FIRST_NUMBERS[this.kind] + (this.#openedCount % NUMBERS_A_KIND);
+    return FIRST_NUMBERS[this.kind] + (this.#openedCount % NUMBERS_PER_KIND);
   }
 
-  channel(peer: PeerCapabilities | null): Channel | null {
+  channel(peer: PeerCapabilities | null): LogicalChannel | null {
     if (!this.proposal?.rtp) return null;
     const { format, payloadType, rtp, rtcp } = this.proposal;
     const { kind, codec, size, bitsPerSecond = Infinity } = format;
@@ -63,14 +63,14 @@ export class Sender {
       dtmfPayloadType: hasEvents ? (peer?.eventsPayloadType ?? null) : null,
       bitsPerSecondMax: limit === Infinity ? undefined : limit,
       rtp,
-      rtcp: rtcp ?? rtcpBeside(rtp),
+      rtcp: rtcp ?? rtcpAddressFor(rtp),
     };
   }
 
   /** Returns the formats not tried yet, best first. */
-  candidates(peer: PeerCapabilities, isMaster: boolean): Format[] {
-    const pairs: { readonly format: Format; readonly peerRank: number }[] = [];
-    for (const ours of this.#link.own.formats) {
+  candidates(peer: PeerCapabilities, isMaster: boolean): H245Format[] {
+    const pairs: { readonly format: H245Format; readonly peerRank: number }[] = [];
+    for (const ours of this.#link.localCapabilities.formats) {
       if (ours.kind !== this.kind || this.#rejected.some(({ codec }) => codec === ours.codec)) continue;
       const peerRank = peer.formats.findIndex((theirs) => isSameCodec(ours, theirs));
       if (peerRank >= 0) pairs.push({ format: commonFormat(ours, peer.formats[peerRank]!), peerRank });
@@ -80,21 +80,21 @@ export class Sender {
   }
 
   /** Opens a channel, unless one exists or opening has failed. */
-  open(peer: PeerCapabilities, isMaster: boolean, receivers: Receivers): void {
+  open(peer: PeerCapabilities, isMaster: boolean, receivers: IncomingChannels): void {
     if (this.proposal !== null || this.failure !== null) return;
     const { kind } = this;
     const opposite = receivers.of(kind);
     const candidates = this.candidates(peer, isMaster);
-    const favourite = this.#requestedCodec ?? opposite?.channel.codec;
-    const format = candidates.find(({ codec }) => codec === favourite) ?? candidates[0];
+    const preferred = this.#requestedCodec ?? opposite?.channel.codec;
+    const format = candidates.find(({ codec }) => codec === preferred) ?? candidates[0];
     if (format === undefined) return this.#failForCodecs(peer);
-    const usualType = payloadTypeOf(format.codec);
+    const defaultType = payloadTypeOf(format.codec);
     this.proposal = {
       number: this.nextNumber(),
       isReverse: false,
       format,
       sessionId: opposite?.sessionId ?? (isMaster || kind !== 'content' ? SESSION_IDS[kind] : this.#sessionId),
-      payloadType: kind === 'audio' && usualType === peer.eventsPayloadType ? usualType + 1 : usualType,
+      payloadType: kind === 'audio' && defaultType === peer.eventsPayloadType ? defaultType + 1 : defaultType,
       isNonInterleaved: peer.hasNonInterleaved === true,
       rtp: null,
       rtcp: this.#link.init.media[kind]!.rtcp,
@@ -105,10 +105,10 @@ export class Sender {
   }
 
   /** Takes over a channel that Fast Connect opened. */
-  adopt(proposal: Proposal & { readonly rtp: Address }): void {
+  adopt(proposal: ChannelProposal & { readonly rtp: H323Address }): void {
     this.proposal = proposal;
     this.#openedCount++;
-    this.#link.tellChannels();
+    this.#link.emitChannels();
   }
 
   onAck(ack: OpenLogicalChannelAck): void {
@@ -121,7 +121,7 @@ export class Sender {
     this.#sessionId = parameters.sessionID ?? this.proposal.sessionId;
     if (parameters.flowControlToZero) this.#flowBitsPerSecond = 0;
     this.#link.settle(this.kind);
-    this.#link.tellChannels();
+    this.#link.emitChannels();
   }
 
   /** The request stays pending for the next codec, because a resolved conflict is not a failure. */
@@ -140,7 +140,7 @@ export class Sender {
       this.#requestedCodec = null;
       this.close();
     } else if (format && !isFirst && !peer.formats.some((theirs) => isSameCodec(theirs, format))) this.close();
-    else if (this.kind === 'audio' && this.isOpen()) this.#link.tellChannels();
+    else if (this.kind === 'audio' && this.isOpen()) this.#link.emitChannels();
   }
 
   retry(): void {
@@ -148,25 +148,25 @@ export class Sender {
     this.#rejected = [];
   }
 
-  switchTo(codec: Codec): void {
+  switchTo(codec: H245Codec): void {
     this.#requestedCodec = codec;
     this.failure = null;
     if (this.proposal?.format.codec !== codec) this.close();
   }
 
   limit(bitsPerSecond: number): void {
-    if (this.isOpen() && bitsPerSecond !== this.#flowBitsPerSecond) this.#link.tellChannels();
+    if (this.isOpen() && bitsPerSecond !== this.#flowBitsPerSecond) this.#link.emitChannels();
     this.#flowBitsPerSecond = bitsPerSecond;
   }
 
-  fail(refusal: string, detail: string): void {
-    this.failure = { refusal, detail: `${this.kind}: ${detail}` };
-    this.#link.settle(this.kind, refusal);
-    this.close(refusal === 'timeout' ? 'lcse' : 'user');
+  fail(rejection: string, detail: string): void {
+    this.failure = { refusal: rejection, detail: `${this.kind}: ${detail}` };
+    this.#link.settle(this.kind, rejection);
+    this.close(rejection === 'timeout' ? 'lcse' : 'user');
   }
 
   close(source: 'user' | 'lcse' = 'user'): void {
-    this.#link.forget(this.kind);
+    this.#link.cancelWait(this.kind);
     if (this.proposal === null) return;
     this.closingNumber = this.proposal.number;
     const closeLogicalChannel = { forwardLogicalChannelNumber: this.closingNumber, source: { [source]: null }, reason: { unknown: null } };
@@ -175,7 +175,7 @@ export class Sender {
   }
 
   #drop(): void {
-    if (this.isOpen()) this.#link.tellChannels();
+    if (this.isOpen()) this.#link.emitChannels();
     this.proposal = null;
     this.#flowBitsPerSecond = Infinity;
   }

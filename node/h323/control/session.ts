@@ -12,19 +12,19 @@ import {
   SIGNAL_TYPES,
 } from '../../wire/h323/h245.ts';
 import type { OpenLogicalChannel, RequestMode } from '../../wire/h323/h245-channels.ts';
-import { chosen, decodePer } from '../../wire/per/codec.ts';
-import { plainAnswer, type TerminalLabel } from './answers.ts';
-import { Exchange } from './exchange.ts';
-import { answerFast, offerFast, takeFast } from './fast-connect.ts';
+import { choiceName, decodePer } from '../../wire/per/codec.ts';
+import { statelessResponse, type TerminalLabel } from './answers.ts';
+import { CapabilityExchange } from './exchange.ts';
+import { answerFastConnect, applyFastConnectAnswer, offerFastConnect } from './fast-connect.ts';
 import { codecOfMode } from './formats.ts';
-import { constantPdu, Link, type Wait } from './link.ts';
-import { MasterSlave } from './master-slave.ts';
-import { KINDS, SEQUENCE_NUMBER_AT } from './own-capabilities.ts';
-import { digest, knownDigest, type PeerCapabilities } from './peer-capabilities.ts';
-import { Presentation } from './presentation.ts';
-import { Receivers } from './receivers.ts';
-import { Sender } from './sender.ts';
-import type { Channel, Control, ControlInit, ControlOwner } from './types.ts';
+import { constantPdu, H245Context, type H245Wait } from './link.ts';
+import { MasterSlaveDetermination } from './master-slave.ts';
+import { CHANNEL_KINDS, SEQUENCE_NUMBER_OFFSET } from './own-capabilities.ts';
+import { findCachedCapabilities, type PeerCapabilities, parsePeerCapabilities } from './peer-capabilities.ts';
+import { H239Presentation } from './presentation.ts';
+import { IncomingChannels } from './receivers.ts';
+import { OutgoingChannel } from './sender.ts';
+import type { H245Session, H245SessionInit, H245SessionOwner, LogicalChannel } from './types.ts';
 
 /** Maximum number of PDUs per packet. Two bytes are enough to request the whole capability set. */
 const PDUS_MAX = 256;
@@ -32,7 +32,7 @@ const PDUS_MAX = 256;
 const MALFORMED_MAX = 16;
 const RETURNED_BYTES_MAX = 512;
 /** Maximum number of DTMF digits queued before the session starts, or reported from one indication. */
-const KEYS_MAX = 256;
+const DIGITS_MAX = 256;
 const SIGNAL_MS = 100;
 /** The first three bits of an indication. */
 const INDICATION_BITS = 0b011;
@@ -40,15 +40,15 @@ const NO_LABEL: TerminalLabel = { mcuNumber: 0, terminalNumber: 0 };
 
 const endSession = constantPdu({ command: { endSessionCommand: { disconnect: null } } });
 
-export const createControl = (owner: ControlOwner, init: ControlInit): Control => new Session(owner, init);
+export const createH245Session = (owner: H245SessionOwner, init: H245SessionInit): H245Session => new H245SessionImpl(owner, init);
 
-class Session implements Control {
-  readonly #link: Link;
-  readonly #masterSlave: MasterSlave;
-  readonly #exchange: Exchange;
-  readonly #receivers: Receivers;
-  readonly #senders: readonly Sender[];
-  readonly #presentation: Presentation | null;
+class H245SessionImpl implements H245Session {
+  readonly #link: H245Context;
+  readonly #masterSlave: MasterSlaveDetermination;
+  readonly #exchange: CapabilityExchange;
+  readonly #receivers: IncomingChannels;
+  readonly #senders: readonly OutgoingChannel[];
+  readonly #presentation: H239Presentation | null;
   /** 'answering' means that the peer sent the first PDU and `start` has not been called yet. */
   #phase: 'new' | 'answering' | 'started' | 'ended' = 'new';
   /** 'again' means reopening after a pause. */
@@ -56,31 +56,31 @@ class Session implements Control {
   #label = NO_LABEL;
   #roundTripNumber = 0;
   #malformedCount = 0;
-  #waitingKeys = '';
+  #queuedDigits = '';
 
-  constructor(owner: ControlOwner, init: ControlInit) {
-    const link = new Link(owner, init);
+  constructor(owner: H245SessionOwner, init: H245SessionInit) {
+    const link = new H245Context(owner, init);
     this.#link = link;
-    this.#masterSlave = new MasterSlave(link);
-    this.#exchange = new Exchange(link);
-    this.#receivers = new Receivers(link);
-    this.#senders = KINDS.filter((kind) => init.media[kind] !== null).map((kind) => new Sender(link, kind));
+    this.#masterSlave = new MasterSlaveDetermination(link);
+    this.#exchange = new CapabilityExchange(link);
+    this.#receivers = new IncomingChannels(link);
+    this.#senders = CHANNEL_KINDS.filter((kind) => init.media[kind] !== null).map((kind) => new OutgoingChannel(link, kind));
     const content = this.#senders.find(({ kind }) => kind === 'content');
-    this.#presentation = content ? new Presentation(link, content) : null;
+    this.#presentation = content ? new H239Presentation(link, content) : null;
   }
 
-  offerFast(): Uint8Array[] {
-    return offerFast(this.#link);
+  offerFastConnect(): Uint8Array[] {
+    return offerFastConnect(this.#link);
   }
 
-  answerFast(offers: readonly Uint8Array[]): Uint8Array[] {
-    const answers = answerFast(this.#link, this.#senders, this.#receivers, offers);
+  answerFastConnect(offers: readonly Uint8Array[]): Uint8Array[] {
+    const answers = answerFastConnect(this.#link, this.#senders, this.#receivers, offers);
     this.#advance();
     return answers;
   }
 
-  takeFast(accepted: readonly Uint8Array[]): void {
-    takeFast(this.#link, this.#senders, this.#receivers, accepted);
+  applyFastConnectAnswer(accepted: readonly Uint8Array[]): void {
+    applyFastConnectAnswer(this.#link, this.#senders, this.#receivers, accepted);
     this.#advance();
   }
 
@@ -92,7 +92,7 @@ class Session implements Control {
     if (phase !== 'started') return;
     if (this.#link.isExpecting('TCS')) this.#exchange.begin();
     this.#masterSlave.repeat();
-    if (this.#link.forget('peer-TCS') !== undefined) this.#link.expect('peer-TCS');
+    if (this.#link.cancelWait('peer-TCS') !== undefined) this.#link.expect('peer-TCS');
   }
 
   openChannels(): void {
@@ -108,7 +108,7 @@ class Session implements Control {
     }
     for (let at = 0, count = 0; at < bytes.length && !this.#link.isOver; count++) {
       if (count === PDUS_MAX) this.#link.endWith('protocol', `more than ${PDUS_MAX} H.245 messages in one packet`);
-      else at += this.#takeFirst(at === 0 ? bytes : bytes.subarray(at));
+      else at += this.#handleFirstPdu(at === 0 ? bytes : bytes.subarray(at));
     }
     this.#advance();
   }
@@ -122,8 +122,8 @@ class Session implements Control {
     this.#advance();
   }
 
-  channels(): readonly Channel[] {
-    const channels: Channel[] = [];
+  channels(): readonly LogicalChannel[] {
+    const channels: LogicalChannel[] = [];
     for (const sender of this.#senders) {
       const sent = sender.channel(this.#exchange.peer);
       const received = this.#receivers.of(sender.kind);
@@ -139,7 +139,7 @@ class Session implements Control {
 
   sendInput(digits: string): void {
     if (this.#phase === 'new') {
-      this.#waitingKeys = (this.#waitingKeys + digits).slice(0, KEYS_MAX);
+      this.#queuedDigits = (this.#queuedDigits + digits).slice(0, DIGITS_MAX);
       return;
     }
     for (const key of digits.replace(/[^ -~]/g, '')) {
@@ -151,21 +151,21 @@ class Session implements Control {
   }
 
   setContent(isPresenting: boolean): void {
-    this.#expectAnew('presentation');
-    if (this.#presentation) this.#presentation.want(isPresenting);
+    this.#restartWait('presentation');
+    if (this.#presentation) this.#presentation.setWanted(isPresenting);
     else this.#link.settle('presentation', isPresenting ? 'no-common-codec' : null);
     this.#advance();
   }
 
   setHeld(isHeld: boolean): void {
-    this.#expectAnew('hold');
+    this.#restartWait('hold');
     this.#exchange.isHolding = isHeld;
     if (this.#phase !== 'new') this.#exchange.send();
     this.#link.flush();
   }
 
   roundTrip(): void {
-    this.#expectAnew('round-trip');
+    this.#restartWait('round-trip');
     if (this.#phase !== 'new') this.#sendRoundTrip();
     this.#link.flush();
   }
@@ -182,10 +182,10 @@ class Session implements Control {
     this.#masterSlave.begin();
     this.#link.expect('peer-TCS');
     if (this.#link.isExpecting('round-trip')) this.#sendRoundTrip();
-    if (this.#waitingKeys !== '') this.sendInput(this.#waitingKeys);
+    if (this.#queuedDigits !== '') this.sendInput(this.#queuedDigits);
   }
 
-  #expectAnew(wait: Wait): void {
+  #restartWait(wait: H245Wait): void {
     this.#link.settle(wait, 'cancelled');
     this.#link.expect(wait);
   }
@@ -201,11 +201,11 @@ class Session implements Control {
     const isMaster = this.#masterSlave.isMaster === true;
     for (const sender of this.#senders) if (peer && sender.kind !== 'content') sender.open(peer, isMaster, this.#receivers);
     this.#presentation?.advance(peer, isMaster, this.#receivers);
-    if (this.#opening === 'wanted' || this.#opening === 'again') this.#judgeOpening();
+    if (this.#opening === 'wanted' || this.#opening === 'again') this.#evaluateOpening();
     this.#link.flush();
   }
 
-  #judgeOpening(): void {
+  #evaluateOpening(): void {
     const wanted = this.#senders.filter(({ kind }) => kind !== 'content');
     const missing = wanted.filter((sender) => !sender.isOpen());
     const hasSome = missing.length < wanted.length;
@@ -213,14 +213,14 @@ class Session implements Control {
     if (missing.some(({ failure }) => failure === null) && !(hasSome && this.#phase === 'new')) return;
     const isFirst = this.#opening === 'wanted';
     this.#opening = 'told';
-    const refusal = hasSome ? undefined : missing[0]?.failure?.refusal;
-    if (refusal !== undefined) {
+    const rejection = hasSome ? undefined : missing[0]?.failure?.refusal;
+    if (rejection !== undefined) {
       const detail = missing.map(({ failure }) => failure?.detail).join('; ');
-      this.#link.endWith(refusal === 'no-common-codec' ? refusal : `olc-${refusal}`, detail);
-    } else if (isFirst) this.#link.tell({ kind: 'opened', declined: missing.map(({ kind }) => kind) });
+      this.#link.endWith(rejection === 'no-common-codec' ? rejection : `olc-${rejection}`, detail);
+    } else if (isFirst) this.#link.emit({ kind: 'opened', declined: missing.map(({ kind }) => kind) });
   }
 
-  #onTimeout(wait: Wait): void {
+  #onTimeout(wait: H245Wait): void {
     const inTime = `within ${this.#link.init.timeoutMs} ms`;
     if (wait === 'MSD') this.#masterSlave.onTimeout();
     else if (wait === 'peer-TCS') this.#link.endWith('tcs-timeout', `the peer sent no capability set ${inTime}`);
@@ -232,36 +232,36 @@ class Session implements Control {
   }
 
   /** Handles the first PDU in `bytes` and returns its length. */
-  #takeFirst(bytes: Uint8Array): number {
-    const known = knownDigest(bytes);
+  #handleFirstPdu(bytes: Uint8Array): number {
+    const known = findCachedCapabilities(bytes);
     if (known) {
-      this.#onCapabilities(bytes[SEQUENCE_NUMBER_AT]!, known.capabilities);
+      this.#onCapabilities(bytes[SEQUENCE_NUMBER_OFFSET]!, known.capabilities);
       return known.pdu.length;
     }
     const decoded = decodePer(MultimediaSystemControlMessage, bytes);
     if (!decoded.ok) {
       this.#link.owner.count('h245-malformed');
-      if (bytes[0]! >> 5 !== INDICATION_BITS) this.#sendBack(bytes, 'syntaxError');
+      if (bytes[0]! >> 5 !== INDICATION_BITS) this.#sendNotSupported(bytes, 'syntaxError');
       if (++this.#malformedCount === MALFORMED_MAX) this.#link.endWith('protocol', `cannot decode H.245: ${decoded.failure.detail}`);
       return bytes.length;
     }
     this.#malformedCount = 0;
     const { value, byteLength } = decoded;
     const set = value.request?.terminalCapabilitySet;
-    if (set) this.#onCapabilities(set.sequenceNumber, digest(set, bytes.subarray(0, byteLength)));
-    else if (!this.#maybeTake(value)) {
+    if (set) this.#onCapabilities(set.sequenceNumber, parsePeerCapabilities(set, bytes.subarray(0, byteLength)));
+    else if (!this.#tryHandle(value)) {
       this.#link.owner.count('h245-unsupported');
-      this.#sendBack(bytes.subarray(0, byteLength), 'unknownFunction');
+      this.#sendNotSupported(bytes.subarray(0, byteLength), 'unknownFunction');
     }
     return byteLength;
   }
 
-  #sendBack(pdu: Uint8Array, cause: 'syntaxError' | 'unknownFunction'): void {
+  #sendNotSupported(pdu: Uint8Array, cause: 'syntaxError' | 'unknownFunction'): void {
     const returnedFunction = pdu.length <= RETURNED_BYTES_MAX ? pdu : undefined;
     this.#link.send({ indication: { functionNotSupported: { cause: { [cause]: null }, returnedFunction } } });
   }
 
-  #senderOf(number: number): Sender | undefined {
+  #senderOf(number: number): OutgoingChannel | undefined {
     return this.#senders.find(({ proposal }) => proposal?.number === number);
   }
 
@@ -279,24 +279,24 @@ class Session implements Control {
     this.#masterSlave.begin();
   }
 
-  #maybeTake({ request, response, command, indication }: ControlMessage): boolean {
-    if (request) return this.#maybeAnswer(request);
-    if (response) return this.#maybeSettle(response);
-    if (command) return this.#maybeObey(command);
+  #tryHandle({ request, response, command, indication }: ControlMessage): boolean {
+    if (request) return this.#tryHandleRequest(request);
+    if (response) return this.#tryHandleResponse(response);
+    if (command) return this.#tryHandleCommand(command);
     if (indication) this.#onIndication(indication);
     return indication !== undefined;
   }
 
-  #maybeAnswer(request: RequestMessage): boolean {
+  #tryHandleRequest(request: RequestMessage): boolean {
     const { masterSlaveDetermination: determination, requestChannelClose: close } = request;
     if (determination) this.#masterSlave.onRequest(determination.terminalType, determination.statusDeterminationNumber);
     else if (request.openLogicalChannel) this.#onOpenRequest(request.openLogicalChannel);
     else if (request.closeLogicalChannel) this.#receivers.onClose(request.closeLogicalChannel.forwardLogicalChannelNumber);
     else if (close) this.#onCloseRequest(close.forwardLogicalChannelNumber, close.reason?.reopen === null);
     else if (request.requestMode) this.#onModeRequest(request.requestMode);
-    else if (request.genericRequest) return this.#presentation?.maybeTake(request.genericRequest) ?? false;
+    else if (request.genericRequest) return this.#presentation?.tryHandle(request.genericRequest) ?? false;
     else {
-      const response = plainAnswer(request, this.#label, this.#link.init.name);
+      const response = statelessResponse(request, this.#label, this.#link.init.name);
       if (response === null) return false;
       this.#link.send({ response });
     }
@@ -323,7 +323,7 @@ class Session implements Control {
       peer && sender.kind !== 'content' ? sender.candidates(peer, true).map(({ codec }) => ({ sender, codec })) : [],
     );
     for (const [index, mode] of requestedModes.entries()) {
-      const choices = mode.map(codecOfMode).flatMap((wished) => possible.find(({ codec }) => codec === wished) ?? []);
+      const choices = mode.map(codecOfMode).flatMap((requested) => possible.find(({ codec }) => codec === requested) ?? []);
       if (choices.length < mode.length) continue;
       const response = index === 0 ? { willTransmitMostPreferredMode: null } : { willTransmitLessPreferredMode: null };
       this.#link.send({ response: { requestModeAck: { sequenceNumber, response } } });
@@ -333,16 +333,16 @@ class Session implements Control {
     this.#link.send({ response: { requestModeReject: { sequenceNumber, cause: { modeUnavailable: null } } } });
   }
 
-  #maybeSettle(response: ResponseMessage): boolean {
+  #tryHandleResponse(response: ResponseMessage): boolean {
     const { terminalCapabilitySetReject: setReject, openLogicalChannelAck: ack, openLogicalChannelReject: reject } = response;
-    if (response.terminalCapabilitySetAck) this.#exchange.onAnswer(response.terminalCapabilitySetAck.sequenceNumber, null);
-    else if (setReject) this.#exchange.onAnswer(setReject.sequenceNumber, chosen(setReject.cause));
+    if (response.terminalCapabilitySetAck) this.#exchange.onResponse(response.terminalCapabilitySetAck.sequenceNumber, null);
+    else if (setReject) this.#exchange.onResponse(setReject.sequenceNumber, choiceName(setReject.cause));
     else if (response.masterSlaveDeterminationAck) this.#masterSlave.onAck(response.masterSlaveDeterminationAck.decision.master === null);
     else if (response.masterSlaveDeterminationReject) this.#masterSlave.onTie();
     else if (ack) this.#senderOf(ack.forwardLogicalChannelNumber)?.onAck(ack);
-    else if (reject) this.#senderOf(reject.forwardLogicalChannelNumber)?.onReject(chosen(reject.cause));
+    else if (reject) this.#senderOf(reject.forwardLogicalChannelNumber)?.onReject(choiceName(reject.cause));
     else if (response.roundTripDelayResponse?.sequenceNumber === this.#roundTripNumber) this.#link.settle('round-trip');
-    else if (response.genericResponse) return this.#presentation?.maybeTake(response.genericResponse) ?? false;
+    else if (response.genericResponse) return this.#presentation?.tryHandle(response.genericResponse) ?? false;
     else if (response.closeLogicalChannelAck) {
       const number = response.closeLogicalChannelAck.forwardLogicalChannelNumber;
       for (const sender of this.#senders) if (sender.closingNumber === number) sender.closingNumber = null;
@@ -350,29 +350,29 @@ class Session implements Control {
     return !response.nonStandard && !response.unknownExtension;
   }
 
-  #maybeObey(command: CommandMessage): boolean {
+  #tryHandleCommand(command: CommandMessage): boolean {
     if (command.endSessionCommand) this.#link.endWith('remote', 'the peer ended the H.245 session');
     else if (command.sendTerminalCapabilitySet) this.#exchange.send();
-    else if (command.genericCommand) return this.#presentation?.maybeTake(command.genericCommand) ?? false;
+    else if (command.genericCommand) return this.#presentation?.tryHandle(command.genericCommand) ?? false;
     else if (command.flowControlCommand) {
       const { scope, restriction } = command.flowControlCommand;
       for (const sender of this.#senders) {
-        const isMeant =
+        const isInScope =
           sender.proposal !== null && (scope.wholeMultiplex === null || scope.logicalChannelNumber === sender.proposal.number);
-        if (isMeant) sender.limit((restriction.maximumBitRate ?? Infinity) * 100);
+        if (isInScope) sender.limit((restriction.maximumBitRate ?? Infinity) * 100);
       }
     } else if (command.miscellaneousCommand) {
       // The other commands concern picture content, which is not decoded.
       const { logicalChannelNumber, type } = command.miscellaneousCommand;
       const of = this.#senderOf(logicalChannelNumber)?.kind;
-      if (of && of !== 'audio' && chosen(type).startsWith('videoFastUpdate')) this.#link.tell({ kind: 'fast-update', of });
+      if (of && of !== 'audio' && choiceName(type).startsWith('videoFastUpdate')) this.#link.emit({ kind: 'fast-update', of });
     } else return Boolean(command.maintenanceLoopOffCommand ?? command.conferenceCommand ?? command.communicationModeCommand);
     return true;
   }
 
   #onIndication({ userInput, conferenceIndication }: IndicationMessage): void {
     const digits = userInput?.alphanumeric ?? userInput?.signal?.signalType ?? userInput?.extendedAlphanumeric?.alphanumeric;
-    if (digits) this.#link.tell({ kind: 'input', digits: digits.slice(0, KEYS_MAX) });
+    if (digits) this.#link.emit({ kind: 'input', digits: digits.slice(0, DIGITS_MAX) });
     if (!conferenceIndication?.terminalNumberAssign) return;
     const { mcuNumber, terminalNumber } = conferenceIndication.terminalNumberAssign;
     this.#label = { mcuNumber, terminalNumber };

@@ -1,7 +1,7 @@
 // Interface of a call's H.245 session, including Fast Connect. It consumes PDUs and time, and produces PDUs and events.
 // It has no sockets or timers and is unaware of tunneling.
 
-import type { Address } from '../addresses.ts';
+import type { H323Address } from '../addresses.ts';
 
 export type ChannelKind = 'audio' | 'video' | 'content';
 
@@ -11,18 +11,18 @@ export interface LocalStream {
   readonly bitsPerSecond: number;
   /** Packet duration of the outgoing audio. */
   readonly ptimeMs?: number;
-  readonly rtp: Address;
-  readonly rtcp: Address;
+  readonly rtp: H323Address;
+  readonly rtcp: H323Address;
 }
 
 /** Calls that receive the same object share its encoded form. */
-export interface LocalMedia extends Readonly<Record<ChannelKind, LocalStream | null>> {
+export interface H323LocalMedia extends Readonly<Record<ChannelKind, LocalStream | null>> {
   /** RFC 4733. */
   readonly hasTelephoneEvents: boolean;
 }
 
 /** A logical channel: one direction of one media kind. */
-export interface Channel {
+export interface LogicalChannel {
   readonly kind: ChannelKind;
   readonly direction: 'send' | 'receive';
   readonly codec: { readonly name: string; readonly clockRateHz: number };
@@ -34,36 +34,36 @@ export interface Channel {
   /** Outgoing channels only: the receiver's limit from its capabilities or flow control. 0 means send nothing. */
   readonly bitsPerSecondMax?: number;
   /** The peer's addresses. For an incoming channel, the RTP port is assumed to be one below the RTCP port. */
-  readonly rtp: Address;
-  readonly rtcp: Address;
+  readonly rtp: H323Address;
+  readonly rtcp: H323Address;
 }
 
-export type ControlRequest = 'TCS' | 'MSD' | 'OLC' | 'round-trip' | 'content' | 'hold';
+export type H245Request = 'TCS' | 'MSD' | 'OLC' | 'round-trip' | 'content' | 'hold';
 
-export type ControlEvent =
+export type H245Event =
   /** A channel was opened, changed or closed, or a pause began or ended. */
   | { readonly kind: 'channels' }
   /** Emitted once, when the outgoing channels are settled and media can flow. `declined` lists the kinds that cannot be sent. */
   | { readonly kind: 'opened'; readonly declined: readonly ChannelKind[] }
   /** A local request completed. `refusal` is a one-word reason, or null on success. */
-  | { readonly kind: 'response'; readonly request: ControlRequest; readonly responseMs: number; readonly refusal: string | null }
+  | { readonly kind: 'response'; readonly request: H245Request; readonly responseMs: number; readonly refusal: string | null }
   | { readonly kind: 'input'; readonly digits: string }
   /** The peer requests a keyframe. */
   | { readonly kind: 'fast-update'; readonly of: ChannelKind };
 
 /** The call that a session belongs to. */
-export interface ControlOwner {
+export interface H245SessionOwner {
   nowMs(): number;
   random(): number;
   sendControl(pdu: Uint8Array): void;
-  onControl(event: ControlEvent): void;
+  onControl(event: H245Event): void;
   /** The session has ended. `cause` is 'remote' for the peer's endSessionCommand, or otherwise e.g. msd-timeout or no-common-codec. */
   onControlEnd(cause: string, detail: string): void;
   count(kind: string): void;
 }
 
-export interface ControlInit {
-  readonly media: LocalMedia;
+export interface H245SessionInit {
+  readonly media: H323LocalMedia;
   readonly role: 'terminal' | 'mcu';
   /** Timeout for any response. It starts no earlier than `openChannels`, because a callee may ignore early H.245 while ringing. */
   readonly timeoutMs: number;
@@ -72,13 +72,13 @@ export interface ControlInit {
 }
 
 /** Created by `createH245Session` in session.ts. Events are emitted at the end of a method, so handlers may call further methods. */
-export interface Control {
+export interface H245Session {
   /** Caller: returns the fastStart for the Setup. */
-  offerFast(): Uint8Array[];
+  offerFastConnect(): Uint8Array[];
   /** Callee: returns the fastStart for the response. An empty list refuses Fast Connect. */
-  answerFast(offers: readonly Uint8Array[]): Uint8Array[];
+  answerFastConnect(offers: readonly Uint8Array[]): Uint8Array[];
   /** Caller: applies the callee's fastStart. */
-  takeFast(accepted: readonly Uint8Array[]): void;
+  applyFastConnectAnswer(accepted: readonly Uint8Array[]): void;
   /** Starts capability exchange and master-slave determination once PDUs can be sent. A second call resends PDUs that the peer ignored. */
   start(): void;
   /** Called once Fast Connect is accepted or refused. The remaining channels open as soon as the session is ready. */
@@ -88,7 +88,7 @@ export interface Control {
   /** Returns when `expire` is due, or Infinity. */
   dueMs(): number;
   expire(): void;
-  channels(): readonly Channel[];
+  channels(): readonly LogicalChannel[];
   isPaused(): boolean;
   sendInput(digits: string): void;
   setContent(isPresenting: boolean): void;

@@ -6,9 +6,9 @@ import type { TimerEntry } from '../../base/clock.ts';
 import type { PerCallInfo, RasBody } from '../../wire/h323/ras.ts';
 import { bandwidthUnits, bitsEachWay } from '../../wire/h323/ras-messages.ts';
 import { fromAliases, fromTransport, toAliases, toTransport } from '../addresses.ts';
-import type { Address, Alias } from '../types.ts';
-import { type RasFailure, targetFailure } from './failure.ts';
-import type { Outcome, RasLink } from './link.ts';
+import type { H323Address, H323Alias } from '../types.ts';
+import { type RasFailure, rasTargetFailure } from './failure.ts';
+import type { RasChannel, RasOutcome } from './link.ts';
 import type { Admission, AdmissionInit, AdmissionListener, RasComponents, RasTerminal } from './types.ts';
 
 const POINT_TO_POINT = { pointToPoint: null };
@@ -18,11 +18,11 @@ const ALIASES_MAX = 16;
 const TOKENS_BYTES_MAX = 8192;
 
 /** The result of a full registration. */
-export interface Binding {
+export interface RasBinding {
   readonly endpointId: string;
   readonly gatekeeperId: string | undefined;
   /** The gatekeeper's call signaling address, if it routes calls. */
-  readonly signalAddress: Address | null;
+  readonly signalAddress: H323Address | null;
   readonly preGranted: RasBody<'registrationConfirm'>['preGrantedARQ'];
   readonly timeToLiveS: number | undefined;
 }
@@ -30,21 +30,21 @@ export interface Binding {
 export interface AdmissionOwner {
   readonly components: RasComponents;
   readonly terminal: RasTerminal;
-  readonly link: RasLink;
+  readonly link: RasChannel;
   readonly admissions: Set<CallAdmission>;
   /** Starts or refuses the admission, immediately or after the pending registration completes. */
-  place(admission: CallAdmission): void;
+  submit(admission: CallAdmission): void;
   /** Reports that the gatekeeper no longer has this binding. */
-  lose(binding: Binding): void;
+  onBindingLost(binding: RasBinding): void;
   report(call: PerCallInfo): void;
 }
 
 /** The fields that identify a call in the gatekeeper's requests. */
-export type CallName = Pick<RasBody<'infoRequest'>, 'callReferenceValue' | 'callIdentifier'>;
+export type RasCallId = Pick<RasBody<'infoRequest'>, 'callReferenceValue' | 'callIdentifier'>;
 
-interface Terms {
-  readonly address: Address | null;
-  readonly peerAliases: readonly Alias[];
+interface AdmissionGrant {
+  readonly address: H323Address | null;
+  readonly peerAliases: readonly H323Alias[];
   readonly units: number;
   readonly isRouted: boolean;
   readonly reportEveryS: number | undefined;
@@ -57,7 +57,7 @@ export class CallAdmission implements Admission {
   readonly #listener: AdmissionListener;
   #state: 'waiting' | 'asking' | 'admitted' | 'over' = 'waiting';
   /** The binding under which the gatekeeper admitted the call, or null. */
-  #booking: Binding | null = null;
+  #admittedBinding: RasBinding | null = null;
   #preGrantedUnitsMax = Infinity;
   #bitsPerSecond: number;
   #isRouted = false;
@@ -81,24 +81,24 @@ export class CallAdmission implements Admission {
   }
 
   /** Matches by call identifier if there is one, because a routed call has a different reference on each leg. */
-  isNamed({ callIdentifier, callReferenceValue }: CallName): boolean {
+  matches({ callIdentifier, callReferenceValue }: RasCallId): boolean {
     if (callIdentifier?.guid.some((byte) => byte !== 0)) return Buffer.compare(callIdentifier.guid, this.#init.callId) === 0;
     return (callReferenceValue & 0x7fff) === this.#init.callReference;
   }
 
-  ask(binding: Binding): void {
+  request(binding: RasBinding): void {
     this.#state = 'asking';
-    const terms = preGrantedTerms(binding, this.#init);
-    if (terms !== null) {
-      this.#preGrantedUnitsMax = terms.units;
-      return this.#soon(() => this.#grant(binding, terms));
+    const granted = preGrantedAdmission(binding, this.#init);
+    if (granted !== null) {
+      this.#preGrantedUnitsMax = granted.units;
+      return this.#soon(() => this.#grant(binding, granted));
     }
     const { terminal, link } = this.#owner;
     const { direction, peerAliases, peerAddress } = this.#init;
     const peer = { aliases: peerAliases.slice(0, ALIASES_MAX), address: peerAddress };
     const [caller, callee] = direction === 'out' ? [terminal, peer] : [peer, terminal];
     const request = {
-      ...this.#names(binding),
+      ...this.#identifiers(binding),
       callType: POINT_TO_POINT,
       destinationInfo: callee.aliases.length > 0 ? toAliases(callee.aliases) : undefined,
       destCallSignalAddress: callee.address === null ? undefined : toTransport(callee.address),
@@ -111,7 +111,7 @@ export class CallAdmission implements Admission {
       willSupplyUUIEs: false,
       canMapSrcAlias: false,
     };
-    link.request('ARQ', request, (outcome) => this.#onAnswer(binding, outcome));
+    link.request('ARQ', request, (outcome) => this.#onResponse(binding, outcome));
   }
 
   refuseSoon(failure: RasFailure): void {
@@ -121,10 +121,10 @@ export class CallAdmission implements Admission {
 
   requestBandwidth(bitsPerSecond: number): void {
     if (!this.isAdmitted) return;
-    if (this.#booking === null) return this.#soon(() => this.allow(Math.min(bitsPerSecond, bitsEachWay(this.#preGrantedUnitsMax))));
+    if (this.#admittedBinding === null) return this.#soon(() => this.allow(Math.min(bitsPerSecond, bitsEachWay(this.#preGrantedUnitsMax))));
     const { link } = this.#owner;
     const answeredCall = this.#init.direction === 'in';
-    const request = { ...this.#names(this.#booking), bandWidth: bandwidthUnits(bitsPerSecond), answeredCall };
+    const request = { ...this.#identifiers(this.#admittedBinding), bandWidth: bandwidthUnits(bitsPerSecond), answeredCall };
     link.abandon(this.#bandwidthRequest);
     this.#bandwidthRequest = link.request('BRQ', request, (outcome) => {
       this.#bandwidthRequest = 0;
@@ -138,25 +138,29 @@ export class CallAdmission implements Admission {
   }
 
   disengage(): void {
-    const booking = this.#booking;
-    this.forget();
-    if (booking === null) return;
-    const request = { ...this.#names(booking), disengageReason: { normalDrop: null }, answeredCall: this.#init.direction === 'in' };
+    const admittedBinding = this.#admittedBinding;
+    this.discard();
+    if (admittedBinding === null) return;
+    const request = {
+      ...this.#identifiers(admittedBinding),
+      disengageReason: { normalDrop: null },
+      answeredCall: this.#init.direction === 'in',
+    };
     this.#owner.link.request('DRQ', request, ignore);
   }
 
   drop(detail: string): void {
-    this.forget();
+    this.discard();
     this.#listener.onDropped(detail);
   }
 
   /** Discards the admission without notifying the gatekeeper or the call. */
-  forget(): void {
+  discard(): void {
     const { admissions, components } = this.#owner;
     admissions.delete(this);
     if (this.#reportTimer !== null) components.clock.cancel(this.#reportTimer);
     this.#state = 'over';
-    this.#booking = null;
+    this.#admittedBinding = null;
     this.#reportTimer = null;
   }
 
@@ -176,7 +180,7 @@ export class CallAdmission implements Admission {
     };
   }
 
-  #names({ endpointId, gatekeeperId }: Binding) {
+  #identifiers({ endpointId, gatekeeperId }: RasBinding) {
     return {
       endpointIdentifier: endpointId,
       gatekeeperIdentifier: gatekeeperId,
@@ -186,8 +190,8 @@ export class CallAdmission implements Admission {
     };
   }
 
-  #onAnswer(binding: Binding, outcome: Outcome<'ARQ'>): void {
-    if (outcome.ok) this.#booking = binding;
+  #onResponse(binding: RasBinding, outcome: RasOutcome<'ARQ'>): void {
+    if (outcome.ok) this.#admittedBinding = binding;
     // A grant that arrives after the call was abandoned is released, or the gatekeeper would keep the bandwidth reserved.
     if (this.#state === 'over') return this.disengage();
     if (!outcome.ok) return this.#onFailure(binding, outcome.failure);
@@ -203,30 +207,31 @@ export class CallAdmission implements Admission {
     });
   }
 
-  #onFailure(binding: Binding, failure: RasFailure): void {
+  #onFailure(binding: RasBinding, failure: RasFailure): void {
     const isForgotten = failure.reason === 'callerNotRegistered' || failure.reason === 'invalidEndpointIdentifier';
     if (!isForgotten || this.#isSecondAttempt) return this.#refuse(failure);
     this.#isSecondAttempt = true;
     this.#state = 'waiting';
-    this.#owner.lose(binding);
-    this.#owner.place(this);
+    this.#owner.onBindingLost(binding);
+    this.#owner.submit(this);
   }
 
-  #grant({ endpointId }: Binding, terms: Terms): void {
+  #grant({ endpointId }: RasBinding, granted: AdmissionGrant): void {
     const { link, terminal } = this.#owner;
-    const address = this.#init.direction === 'in' ? terminal.address : link.reach(terms.address);
+    const address = this.#init.direction === 'in' ? terminal.address : link.checkAddress(granted.address);
     if ('cause' in address) return this.#refuse(address);
-    if (terms.units === 0 && this.#bitsPerSecond > 0) return this.#refuse(targetFailure('rejected', 'the gatekeeper granted no bandwidth'));
+    if (granted.units === 0 && this.#bitsPerSecond > 0)
+      return this.#refuse(rasTargetFailure('rejected', 'the gatekeeper granted no bandwidth'));
     this.#state = 'admitted';
-    this.#isRouted = terms.isRouted;
-    this.#bitsPerSecond = Math.min(this.#bitsPerSecond, bitsEachWay(terms.units));
-    if (terms.reportEveryS !== undefined) this.#reportEvery(terms.reportEveryS * 1000);
+    this.#isRouted = granted.isRouted;
+    this.#bitsPerSecond = Math.min(this.#bitsPerSecond, bitsEachWay(granted.units));
+    if (granted.reportEveryS !== undefined) this.#reportEvery(granted.reportEveryS * 1000);
     this.#listener.onAdmitted({
       address,
-      peerAliases: terms.peerAliases,
+      peerAliases: granted.peerAliases,
       bitsPerSecond: this.#bitsPerSecond,
-      endpointId: terms.isRouted ? endpointId : null,
-      tokens: terms.tokens,
+      endpointId: granted.isRouted ? endpointId : null,
+      tokens: granted.tokens,
     });
   }
 
@@ -254,7 +259,10 @@ export class CallAdmission implements Admission {
 function ignore(): void {}
 
 /** Returns null if the call needs an ARQ. */
-function preGrantedTerms({ preGranted, signalAddress }: Binding, { direction, peerAddress, peerAliases }: AdmissionInit): Terms | null {
+function preGrantedAdmission(
+  { preGranted, signalAddress }: RasBinding,
+  { direction, peerAddress, peerAliases }: AdmissionInit,
+): AdmissionGrant | null {
   const isOut = direction === 'out';
   if (preGranted === undefined || !(isOut ? preGranted.makeCall : preGranted.answerCall)) return null;
   const isRouted = isOut ? preGranted.useGKCallSignalAddressToMakeCall : preGranted.useGKCallSignalAddressToAnswer;

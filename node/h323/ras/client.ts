@@ -4,37 +4,37 @@
 
 import type { TimerEntry } from '../../base/clock.ts';
 import { networkCause } from '../../base/network-cause.ts';
-import { Signer } from '../../wire/h323/h235-auth.ts';
+import { H235Signer } from '../../wire/h323/h235-auth.ts';
 import type { PerCallInfo, RasBody, RasMessage } from '../../wire/h323/ras.ts';
 import { bitsEachWay, reasonName } from '../../wire/h323/ras-messages.ts';
 import { fromTransport } from '../addresses.ts';
-import type { RegisterInit } from '../types.ts';
-import { type AdmissionOwner, type Binding, CallAdmission, type CallName } from './admission.ts';
-import { isPassing, type RasFailure, targetFailure } from './failure.ts';
-import { type ConfirmOf, type LinkListener, RasLink, type RequestName } from './link.ts';
-import { discoveryRequest, infoReport, registrationRequest, type Self, unregistrationRequest } from './self.ts';
+import type { H323RegisterInit } from '../types.ts';
+import { type AdmissionOwner, CallAdmission, type RasBinding, type RasCallId } from './admission.ts';
+import { isTransientRasFailure, type RasFailure, rasTargetFailure } from './failure.ts';
+import { type ConfirmOf, RasChannel, type RasChannelListener, type RasRequestName } from './link.ts';
+import { discoveryRequest, infoReport, type RasIdentity, registrationRequest, unregistrationRequest } from './self.ts';
 import type { Admission, AdmissionInit, AdmissionListener, Ras, RasComponents, RasTerminal } from './types.ts';
 
 /** Fractions of the time to live. The jitter keeps terminals that registered together from renewing in lockstep. */
-const RENEW_SHARE_MIN = 0.7;
-const RENEW_SHARE_SPREAD = 0.1;
+const RENEW_FRACTION_MIN = 0.7;
+const RENEW_FRACTION_JITTER = 0.1;
 /** Maximum number of calls in one IRR. More would not fit in a packet. */
 const REPORTED_CALLS_MAX = 16;
 /** A gatekeeper that ends a registration sooner than this would end the next one too, so there is no immediate re-registration. */
 const REGISTERED_MS_MIN = 1_000;
 /** A leaving terminal cannot wait for all retransmissions. Requests older than this at close count as unanswered. */
-const GOODBYE_MS_MAX = 1_000;
-const NOT_REGISTERED = targetFailure('unavailable', 'not registered with the gatekeeper');
+const TEARDOWN_MS_MAX = 1_000;
+const NOT_REGISTERED = rasTargetFailure('unavailable', 'not registered with the gatekeeper');
 
-export class RasClient implements Ras, AdmissionOwner, LinkListener {
+export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
   readonly components: RasComponents;
   readonly terminal: RasTerminal;
-  readonly signer: Signer | null;
-  readonly link: RasLink;
+  readonly signer: H235Signer | null;
+  readonly link: RasChannel;
   readonly admissions = new Set<CallAdmission>();
-  readonly #init: RegisterInit;
+  readonly #init: H323RegisterInit;
   #state: ReturnType<Ras['state']> = 'registering';
-  #binding: Binding | null = null;
+  #binding: RasBinding | null = null;
   #gatekeeperId: string | undefined;
   #isDiscovering: boolean;
   #wasRegistered = false;
@@ -48,12 +48,12 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
   #request = 0;
   #timer: TimerEntry | null = null;
 
-  constructor(components: RasComponents, terminal: RasTerminal, init: RegisterInit) {
+  constructor(components: RasComponents, terminal: RasTerminal, init: H323RegisterInit) {
     const { auth } = init;
     this.components = components;
     this.terminal = terminal;
-    this.signer = auth === null ? null : new Signer({ password: auth.password, senderId: auth.user, wallMs: components.wallMs });
-    this.link = new RasLink(components, this.signer, this);
+    this.signer = auth === null ? null : new H235Signer({ password: auth.password, senderId: auth.user, wallMs: components.wallMs });
+    this.link = new RasChannel(components, this.signer, this);
     this.#init = init;
     this.#isDiscovering = init.isDiscovering;
     this.#dueMs = init.dueMs;
@@ -78,39 +78,39 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
     // The last call's DRQ may still be pending.
     const onAnswer = (): void => this.link.whenIdle(() => this.#onUnregistered());
     this.#enter('unregistering');
-    if (mayBeKnown) this.#request = this.link.request('URQ', unregistrationRequest(this.#self()), onAnswer);
+    if (mayBeKnown) this.#request = this.link.request('URQ', unregistrationRequest(this.#identity()), onAnswer);
     else this.#timer = clock.at(clock.nowMs(), () => this.#onUnregistered());
-    this.#placeWaiting();
+    this.#submitWaiting();
   }
 
   admit(init: AdmissionInit, listener: AdmissionListener): Admission {
     const admission = new CallAdmission(this, init, listener);
     this.admissions.add(admission);
-    this.place(admission);
+    this.submit(admission);
     return admission;
   }
 
   cut(): void {
-    for (const admission of this.admissions) admission.forget();
+    for (const admission of this.admissions) admission.discard();
     if (this.#isLeaving) return;
     this.link.abandonAll();
     this.#start(this.components.clock.nowMs());
   }
 
   close(): void {
-    const overdue = this.#state === 'unregistering' ? this.link.waitingFor(GOODBYE_MS_MAX) : [];
+    const overdue = this.#state === 'unregistering' ? this.link.waitingFor(TEARDOWN_MS_MAX) : [];
     this.#enter('unregistered');
-    for (const admission of this.admissions) admission.forget();
+    for (const admission of this.admissions) admission.discard();
     this.link.close();
     for (const request of overdue) this.onResponse(request, null);
   }
 
-  place(admission: CallAdmission, failure = NOT_REGISTERED): void {
-    if (this.#state === 'registered' && this.#binding !== null) admission.ask(this.#binding);
+  submit(admission: CallAdmission, failure = NOT_REGISTERED): void {
+    if (this.#state === 'registered' && this.#binding !== null) admission.request(this.#binding);
     else if (this.#state !== 'registering') admission.refuseSoon(failure);
   }
 
-  lose(binding: Binding, dueMs = this.components.clock.nowMs()): void {
+  onBindingLost(binding: RasBinding, dueMs = this.components.clock.nowMs()): void {
     if (binding !== this.#binding || this.#state !== 'registered') return;
     this.components.onCount('registration-lost', 1);
     this.#start(dueMs);
@@ -118,11 +118,11 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
 
   report(call: PerCallInfo): void {
     if (this.#binding === null) return;
-    const report = infoReport(this.#self(), this.#binding.endpointId, [call]);
+    const report = infoReport(this.#identity(), this.#binding.endpointId, [call]);
     this.link.send({ infoRequestResponse: { ...report, requestSeqNum: this.link.nextNumber(), unsolicited: true } });
   }
 
-  onResponse(request: RequestName, responseMs: number | null): void {
+  onResponse(request: RasRequestName, responseMs: number | null): void {
     if (request !== 'RRQ') this.#init.onEvent({ kind: 'response', request, responseMs });
   }
 
@@ -139,7 +139,7 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
     return this.#state === 'unregistering' || this.#state === 'unregistered';
   }
 
-  #self(): Self {
+  #identity(): RasIdentity {
     const { terminal, components, link } = this;
     const endpointId = this.#binding?.endpointId;
     return { terminal, product: components.product, rasPort: link.port, gatekeeperId: this.#gatekeeperId, endpointId };
@@ -155,7 +155,7 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
     this.#timer = null;
   }
 
-  #identify(gatekeeperId: string | undefined, binding: Binding | null): void {
+  #identify(gatekeeperId: string | undefined, binding: RasBinding | null): void {
     this.#gatekeeperId = gatekeeperId;
     this.#binding = binding;
     if (this.signer === null || this.#init.auth === null) return;
@@ -176,7 +176,7 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
       else this.#register();
     };
     this.link.open().then(
-      () => onOpened(this.link.aim(this.#init.gatekeeper)),
+      () => onOpened(this.link.setGatekeeper(this.#init.gatekeeper)),
       (error: Error) =>
         onOpened({ side: 'generator', cause: networkCause(error).cause, detail: `cannot open a RAS socket: ${error.message}` }),
     );
@@ -184,11 +184,11 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
 
   #discover(): void {
     this.#isDiscovering = true;
-    this.#request = this.link.request('GRQ', discoveryRequest(this.#self(), this.signer !== null), (outcome) => {
+    this.#request = this.link.request('GRQ', discoveryRequest(this.#identity(), this.signer !== null), (outcome) => {
       if (!outcome.ok) return this.#fail(outcome.failure);
       const { rasAddress, gatekeeperIdentifier } = outcome.confirm;
-      const refusal = this.link.aim(fromTransport(rasAddress) ?? this.#init.gatekeeper);
-      if (refusal !== null) return this.#fail(refusal);
+      const failure = this.link.setGatekeeper(fromTransport(rasAddress) ?? this.#init.gatekeeper);
+      if (failure !== null) return this.#fail(failure);
       this.#identify(gatekeeperIdentifier ?? this.#gatekeeperId, null);
       this.#register();
     });
@@ -201,13 +201,14 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
   }
 
   #register(): void {
-    const request = registrationRequest(this.#self(), this.#init.timeToLiveS, this.#isDiscovering);
+    const request = registrationRequest(this.#identity(), this.#init.timeToLiveS, this.#isDiscovering);
     this.#request = this.link.request('RRQ', request, (outcome) => {
       if (outcome.ok) return this.#onRegistered(outcome.confirm, outcome.atMs);
       const { reason } = outcome.failure;
       // Gatekeepers report a lost registration with many different reasons. Only resourceUnavailable means that the
       // registration still exists.
-      if (reason !== undefined && reason !== 'resourceUnavailable' && this.#binding !== null) this.lose(this.#binding, this.#dueMs);
+      if (reason !== undefined && reason !== 'resourceUnavailable' && this.#binding !== null)
+        this.onBindingLost(this.#binding, this.#dueMs);
       else if (reason === 'discoveryRequired' && !this.#isDiscovering) this.#discover();
       else this.#fail(outcome.failure);
     });
@@ -229,10 +230,10 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
         timeToLiveS: confirm.timeToLive,
       });
     }
-    const lifeMs = Math.min(confirm.timeToLive ?? this.#binding?.timeToLiveS ?? Infinity, this.#init.timeToLiveS) * 1000;
-    const renewAtMs = atMs + lifeMs * (RENEW_SHARE_MIN + random() * RENEW_SHARE_SPREAD);
+    const timeToLiveMs = Math.min(confirm.timeToLive ?? this.#binding?.timeToLiveS ?? Infinity, this.#init.timeToLiveS) * 1000;
+    const renewAtMs = atMs + timeToLiveMs * (RENEW_FRACTION_MIN + random() * RENEW_FRACTION_JITTER);
     this.#timer = clock.at(renewAtMs, () => this.#renew(renewAtMs));
-    this.#placeWaiting();
+    this.#submitWaiting();
     this.#init.onEvent({ kind: 'registered', atMs, responseMs: Math.max(0, atMs - this.#dueMs) });
   }
 
@@ -247,41 +248,41 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
     const atMs = this.components.clock.nowMs();
     this.#enter('failed');
     this.#binding = null;
-    this.#placeWaiting(failure);
+    this.#submitWaiting(failure);
     // Aliases and a password that worked before are not the cause, so a retry may succeed.
-    const mayPass = this.#wasRegistered || isPassing(failure);
+    const isTransient = this.#wasRegistered || isTransientRasFailure(failure);
     this.#init.onEvent({
       kind: 'failed',
       side,
       cause,
       detail,
       ...(fields && { fields }),
-      isPassing: mayPass,
+      isTransient: isTransient,
       atMs,
       responseMs: atMs - this.#dueMs,
     });
   }
 
-  #placeWaiting(failure?: RasFailure): void {
-    for (const admission of this.admissions) if (admission.isWaiting) this.place(admission, failure);
+  #submitWaiting(failure?: RasFailure): void {
+    for (const admission of this.admissions) if (admission.isWaiting) this.submit(admission, failure);
   }
 
   /** Returns the admitted calls that match `name`, or all of them if it is omitted. */
-  #calls(name?: CallName): CallAdmission[] {
-    return [...this.admissions].filter((call) => call.isAdmitted && (name === undefined || call.isNamed(name)));
+  #calls(name?: RasCallId): CallAdmission[] {
+    return [...this.admissions].filter((call) => call.isAdmitted && (name === undefined || call.matches(name)));
   }
 
   #onInfoRequest(request: RasBody<'infoRequest'>): void {
     if (this.#binding === null) return;
     const replyAddress = fromTransport(request.replyAddress);
-    const to = replyAddress === null ? undefined : this.link.reach(replyAddress);
+    const to = replyAddress === null ? undefined : this.link.checkAddress(replyAddress);
     if (to !== undefined && 'cause' in to) return this.components.onCount(to.cause, 1);
     const isForAll = request.callReferenceValue === 0;
     const calls = this.#calls(isForAll ? undefined : request);
     const infos = calls.slice(0, REPORTED_CALLS_MAX).map((call) => call.info());
     const extent = infos.length < calls.length ? { incomplete: null } : { complete: null };
     const irrStatus = isForAll || calls.length > 0 ? extent : { invalidCall: null };
-    const report = infoReport(this.#self(), this.#binding.endpointId, infos);
+    const report = infoReport(this.#identity(), this.#binding.endpointId, infos);
     this.link.send({ infoRequestResponse: { ...report, requestSeqNum: request.requestSeqNum, irrStatus, unsolicited: false } }, to);
   }
 
@@ -309,8 +310,8 @@ export class RasClient implements Ras, AdmissionOwner, LinkListener {
     const nowMs = this.components.clock.nowMs();
     const isInvited = reason?.reregistrationRequired === null;
     this.#dueMs = nowMs;
-    if (isInvited && nowMs - this.#startedMs >= REGISTERED_MS_MIN) this.lose(this.#binding);
-    else this.#fail(targetFailure('unavailable', detail));
+    if (isInvited && nowMs - this.#startedMs >= REGISTERED_MS_MIN) this.onBindingLost(this.#binding);
+    else this.#fail(rasTargetFailure('unavailable', detail));
     for (const call of this.admissions) if (call.isAdmitted) call.drop(detail);
   }
 }

@@ -29,14 +29,14 @@ const HINTS: Readonly<Record<string, string>> = {
   securityWrongSyncTime: "the gatekeeper's clock and the local clock differ too much",
 };
 
-export const targetFailure = (cause: string, detail: string): RasFailure => ({ side: 'target', cause, detail });
+export const rasTargetFailure = (cause: string, detail: string): RasFailure => ({ side: 'target', cause, detail });
 
-export function rejection(request: string, reason: string): RasFailure {
+export function rasRejection(request: string, reason: string): RasFailure {
   const cause = reason.startsWith('security') ? 'auth-rejected' : (CAUSES[reason] ?? 'rejected');
   const hint = reason in HINTS ? ` (${HINTS[reason]})` : '';
   return { side: 'target', cause, detail: `the gatekeeper rejected the ${request}: ${reason}${hint}`, reason };
 }
 
 /** Whether the same registration may succeed later. */
-export const isPassing = ({ cause, reason }: RasFailure): boolean =>
+export const isTransientRasFailure = ({ cause, reason }: RasFailure): boolean =>
   ['timeout', 'unavailable', 'sockets-exhausted'].includes(cause) || reason === 'duplicateAlias' || reason === 'undefinedReason';

@@ -5,17 +5,17 @@
 
 import type { TimerEntry } from '../../base/clock.ts';
 import type { NetAddress, UdpSocket } from '../../media/udp.ts';
-import type { Signer } from '../../wire/h323/h235-auth.ts';
+import type { H235Signer } from '../../wire/h323/h235-auth.ts';
 import { RasMessage } from '../../wire/h323/ras.ts';
-import { commonFields, encodeRas, isAnswer, notUnderstood, reasonName } from '../../wire/h323/ras-messages.ts';
+import { encodeRas, isRasResponse, rasCommonFields, reasonName, unknownMessageResponseFor } from '../../wire/h323/ras-messages.ts';
 import { decodePer } from '../../wire/per/codec.ts';
 import { addressText } from '../addresses.ts';
 import { traceRas } from '../trace.ts';
-import type { Address } from '../types.ts';
-import { type RasFailure, rejection, targetFailure } from './failure.ts';
+import type { H323Address } from '../types.ts';
+import { type RasFailure, rasRejection, rasTargetFailure } from './failure.ts';
 import type { RasComponents } from './types.ts';
 
-const SENDINGS_MAX = 3;
+const TRANSMISSIONS_MAX = 3;
 /** Total wait for a response, however many RequestInProgress messages arrive. */
 const PROGRESS_MS_MAX = 120_000;
 const NUMBER_MAX = 65_535;
@@ -31,35 +31,35 @@ const STEMS = {
   DRQ: 'disengage',
 } as const;
 
-export type RequestName = keyof typeof STEMS;
-export type RequestOf<Name extends RequestName> = Omit<NonNullable<RasMessage[`${(typeof STEMS)[Name]}Request`]>, 'requestSeqNum'>;
-export type ConfirmOf<Name extends RequestName> = NonNullable<RasMessage[`${(typeof STEMS)[Name]}Confirm`]>;
-export type Outcome<Name extends RequestName> =
+export type RasRequestName = keyof typeof STEMS;
+export type RequestOf<Name extends RasRequestName> = Omit<NonNullable<RasMessage[`${(typeof STEMS)[Name]}Request`]>, 'requestSeqNum'>;
+export type ConfirmOf<Name extends RasRequestName> = NonNullable<RasMessage[`${(typeof STEMS)[Name]}Confirm`]>;
+export type RasOutcome<Name extends RasRequestName> =
   | { readonly ok: true; readonly confirm: ConfirmOf<Name>; readonly atMs: number }
   | { readonly ok: false; readonly failure: RasFailure };
 
-export interface LinkListener {
+export interface RasChannelListener {
   /** Returns false for an unsupported request. */
   onRequest(message: RasMessage): boolean;
-  onResponse(request: RequestName, responseMs: number | null): void;
+  onResponse(request: RasRequestName, responseMs: number | null): void;
 }
 
 interface Pending {
-  readonly name: RequestName;
+  readonly name: RasRequestName;
   readonly number: number;
   readonly message: RasMessage;
   readonly startedMs: number;
-  sendings: number;
+  transmissions: number;
   timer: TimerEntry | null;
   /** Reported instead of a plain timeout if a response arrived but was ignored. */
-  suspicion: RasFailure | null;
-  onOutcome(outcome: Outcome<RequestName>): void;
+  ignoredResponse: RasFailure | null;
+  onOutcome(outcome: RasOutcome<RasRequestName>): void;
 }
 
-export class RasLink {
+export class RasChannel {
   readonly #components: RasComponents;
-  readonly #signer: Signer | null;
-  readonly #listener: LinkListener;
+  readonly #signer: H235Signer | null;
+  readonly #listener: RasChannelListener;
   readonly #pending = new Map<number, Pending>();
   #socket: UdpSocket | null = null;
   #gatekeeper: NetAddress | null = null;
@@ -67,7 +67,7 @@ export class RasLink {
   #isClosed = false;
   #onIdle: (() => void) | null = null;
 
-  constructor(components: RasComponents, signer: Signer | null, listener: LinkListener) {
+  constructor(components: RasComponents, signer: H235Signer | null, listener: RasChannelListener) {
     this.#components = components;
     this.#signer = signer;
     this.#listener = listener;
@@ -95,19 +95,19 @@ export class RasLink {
   }
 
   /** Returns the network address if it is an allowed and usable target, and a failure otherwise. */
-  reach(address: Address | null): NetAddress | RasFailure {
-    if (address === null) return targetFailure('protocol', 'the gatekeeper did not provide an IP address');
+  checkAddress(address: H323Address | null): NetAddress | RasFailure {
+    if (address === null) return rasTargetFailure('protocol', 'the gatekeeper did not provide an IP address');
     try {
       this.#components.admit?.(address.host, address.port);
       return this.#components.network.address(address.host, address.port);
     } catch (error) {
-      return targetFailure('redirect-refused', (error as Error).message);
+      return rasTargetFailure('redirect-refused', (error as Error).message);
     }
   }
 
   /** Sets the gatekeeper's address. */
-  aim(address: Address | null): RasFailure | null {
-    const reached = this.reach(address);
+  setGatekeeper(address: H323Address | null): RasFailure | null {
+    const reached = this.checkAddress(address);
     if ('cause' in reached) return reached;
     this.#gatekeeper = reached;
     return null;
@@ -120,11 +120,11 @@ export class RasLink {
   }
 
   /** Sends a request and returns its sequence number, for `abandon`. */
-  request<Name extends RequestName>(name: Name, body: RequestOf<Name>, onOutcome: (outcome: Outcome<Name>) => void): number {
+  request<Name extends RasRequestName>(name: Name, body: RequestOf<Name>, onOutcome: (outcome: RasOutcome<Name>) => void): number {
     const number = this.nextNumber();
     const message = { [`${STEMS[name]}Request`]: { ...body, requestSeqNum: number } };
     const startedMs = this.#components.clock.nowMs();
-    const pending = { name, number, message, startedMs, sendings: 0, timer: null, suspicion: null, onOutcome } as Pending;
+    const pending = { name, number, message, startedMs, transmissions: 0, timer: null, ignoredResponse: null, onOutcome } as Pending;
     if (this.#isClosed) return number;
     this.#pending.set(number, pending);
     this.#transmit(pending);
@@ -148,7 +148,7 @@ export class RasLink {
   }
 
   /** Returns the requests that have been pending for at least `ms`. */
-  waitingFor(ms: number): RequestName[] {
+  waitingFor(ms: number): RasRequestName[] {
     const sinceMs = this.#components.clock.nowMs() - ms;
     return [...this.#pending.values()].filter(({ startedMs }) => startedMs <= sinceMs).map(({ name }) => name);
   }
@@ -173,16 +173,16 @@ export class RasLink {
 
   #transmit(pending: Pending): void {
     const { clock, rasMs, onCount } = this.#components;
-    if (pending.sendings === SENDINGS_MAX) {
+    if (pending.transmissions === TRANSMISSIONS_MAX) {
       const address = this.#gatekeeper === null ? null : addressText(this.#gatekeeper);
-      const failure: RasFailure = pending.suspicion ?? {
-        ...targetFailure('timeout', `${pending.name}${address === null ? '' : ` at ${address}`}: no response from the gatekeeper`),
+      const failure: RasFailure = pending.ignoredResponse ?? {
+        ...rasTargetFailure('timeout', `${pending.name}${address === null ? '' : ` at ${address}`}: no response from the gatekeeper`),
         fields: { stage: 'ras', request: pending.name, ...(address !== null && { address }) },
       };
       return this.#finish(pending, { ok: false, failure });
     }
-    if (pending.sendings > 0) onCount('retransmission-sent', 1);
-    pending.sendings += 1;
+    if (pending.transmissions > 0) onCount('retransmission-sent', 1);
+    pending.transmissions += 1;
     this.send(pending.message);
     this.#wait(pending, clock.nowMs() + rasMs);
   }
@@ -193,7 +193,7 @@ export class RasLink {
     pending.timer = clock.at(untilMs, () => this.#transmit(pending));
   }
 
-  #finish(pending: Pending, outcome: Outcome<RequestName>): void {
+  #finish(pending: Pending, outcome: RasOutcome<RasRequestName>): void {
     this.#listener.onResponse(pending.name, outcome.ok ? Math.max(0, outcome.atMs - pending.startedMs) : null);
     // The listener may have closed the channel.
     if (!this.#pending.has(pending.number)) return;
@@ -209,35 +209,35 @@ export class RasLink {
     const decoded = decodePer(RasMessage, bytes);
     if (!decoded.ok) return this.#components.onCount('malformed', 1);
     const message = decoded.value;
-    const { requestSeqNum = 0, cryptoTokens, rejectReason } = commonFields(message);
-    const isRequest = !isAnswer(message);
+    const { requestSeqNum = 0, cryptoTokens, rejectReason } = rasCommonFields(message);
+    const isRequest = !isRasResponse(message);
     const pending = isRequest ? undefined : this.#pending.get(requestSeqNum);
     if (from !== this.#gatekeeper) {
       const detail = `the response came from ${addressText(from)}, not from the gatekeeper's address`;
-      return this.#ignore('wrong-sender', pending, targetFailure('timeout', detail));
+      return this.#ignore('wrong-sender', pending, rasTargetFailure('timeout', detail));
     }
     // Rejects are not verified, because a gatekeeper that rejects the password signs with a different one.
     if (rejectReason === undefined && this.#signer?.verify(bytes, cryptoTokens) === 'forged') {
-      return this.#ignore('forged', pending, targetFailure('auth-rejected', 'the gatekeeper signed with a different password'));
+      return this.#ignore('forged', pending, rasTargetFailure('auth-rejected', 'the gatekeeper signed with a different password'));
     }
-    if (pending !== undefined) this.#onAnswer(pending, message, atMs);
+    if (pending !== undefined) this.#onResponse(pending, message, atMs);
     else if (!isRequest) this.#components.onCount('stray-response', 1);
-    else if (!this.#listener.onRequest(message)) this.send(notUnderstood(message, bytes));
+    else if (!this.#listener.onRequest(message)) this.send(unknownMessageResponseFor(message, bytes));
   }
 
-  #ignore(kind: string, pending: Pending | undefined, suspicion: RasFailure): void {
+  #ignore(kind: string, pending: Pending | undefined, ignoredResponse: RasFailure): void {
     this.#components.onCount(kind, 1);
-    if (pending !== undefined) pending.suspicion = suspicion;
+    if (pending !== undefined) pending.ignoredResponse = ignoredResponse;
   }
 
-  #onAnswer(pending: Pending, message: RasMessage, atMs: number): void {
+  #onResponse(pending: Pending, message: RasMessage, atMs: number): void {
     const { name } = pending;
     const confirm = message[`${STEMS[name]}Confirm`];
     if (confirm !== undefined) return this.#finish(pending, { ok: true, confirm, atMs });
     const reject = message[`${STEMS[name]}Reject`];
-    if (reject !== undefined) return this.#finish(pending, { ok: false, failure: rejection(name, reasonName(reject.rejectReason)) });
+    if (reject !== undefined) return this.#finish(pending, { ok: false, failure: rasRejection(name, reasonName(reject.rejectReason)) });
     if (message.unknownMessageResponse !== undefined) {
-      return this.#finish(pending, { ok: false, failure: targetFailure('protocol', `the gatekeeper did not understand the ${name}`) });
+      return this.#finish(pending, { ok: false, failure: rasTargetFailure('protocol', `the gatekeeper did not understand the ${name}`) });
     }
     if (message.requestInProgress === undefined) return this.#components.onCount('stray-response', 1);
     this.#wait(pending, Math.min(atMs + message.requestInProgress.delay, pending.startedMs + PROGRESS_MS_MAX));

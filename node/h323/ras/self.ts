@@ -8,7 +8,7 @@ import { endpointTypeOf, toAliases, toTransport, vendorOf } from '../addresses.t
 import type { RequestOf } from './link.ts';
 import type { RasTerminal } from './types.ts';
 
-export interface Self {
+export interface RasIdentity {
   readonly terminal: RasTerminal;
   readonly product: string;
   readonly rasPort: number;
@@ -19,16 +19,16 @@ export interface Self {
 
 const TIME_TO_LIVE_S_MAX = 0xffff_ffff;
 
-const rasAddressOf = ({ terminal, rasPort }: Self) => toTransport({ host: terminal.address.host, port: rasPort });
-const aliasesOf = ({ terminal }: Self) => (terminal.aliases.length > 0 ? toAliases(terminal.aliases) : undefined);
+const rasAddressOf = ({ terminal, rasPort }: RasIdentity) => toTransport({ host: terminal.address.host, port: rasPort });
+const aliasesOf = ({ terminal }: RasIdentity) => (terminal.aliases.length > 0 ? toAliases(terminal.aliases) : undefined);
 
-export function discoveryRequest(self: Self, hasPassword: boolean): RequestOf<'GRQ'> {
+export function discoveryRequest(identity: RasIdentity, hasPassword: boolean): RequestOf<'GRQ'> {
   return {
     protocolIdentifier: H225_PROTOCOL,
-    rasAddress: rasAddressOf(self),
-    endpointType: endpointTypeOf(self.terminal.role, self.product),
-    gatekeeperIdentifier: self.gatekeeperId,
-    endpointAlias: aliasesOf(self),
+    rasAddress: rasAddressOf(identity),
+    endpointType: endpointTypeOf(identity.terminal.role, identity.product),
+    gatekeeperIdentifier: identity.gatekeeperId,
+    endpointAlias: aliasesOf(identity),
     authenticationCapability: hasPassword ? [{ pwdHash: null }] : undefined,
     algorithmOIDs: hasPassword ? [HMAC_SHA1_96] : undefined,
     supportsAssignedGK: false,
@@ -39,43 +39,43 @@ export function discoveryRequest(self: Self, hasPassword: boolean): RequestOf<'G
  * Builds an RRQ, which is lightweight if the terminal is registered. Both kinds carry the addresses, because GNU
  * Gatekeeper compares them with its records.
  */
-export function registrationRequest(self: Self, timeToLiveS: number, isDiscovered: boolean): RequestOf<'RRQ'> {
-  const keepAlive = self.endpointId !== undefined;
+export function registrationRequest(identity: RasIdentity, timeToLiveS: number, isDiscovered: boolean): RequestOf<'RRQ'> {
+  const keepAlive = identity.endpointId !== undefined;
   return {
     protocolIdentifier: H225_PROTOCOL,
     discoveryComplete: isDiscovered,
-    callSignalAddress: [toTransport(self.terminal.address)],
-    rasAddress: [rasAddressOf(self)],
-    terminalType: endpointTypeOf(self.terminal.role, self.product),
-    terminalAlias: keepAlive ? undefined : aliasesOf(self),
-    gatekeeperIdentifier: self.gatekeeperId,
-    endpointVendor: vendorOf(self.product),
+    callSignalAddress: [toTransport(identity.terminal.address)],
+    rasAddress: [rasAddressOf(identity)],
+    terminalType: endpointTypeOf(identity.terminal.role, identity.product),
+    terminalAlias: keepAlive ? undefined : aliasesOf(identity),
+    gatekeeperIdentifier: identity.gatekeeperId,
+    endpointVendor: vendorOf(identity.product),
     timeToLive: Math.min(TIME_TO_LIVE_S_MAX, Math.max(1, Math.ceil(timeToLiveS))),
     keepAlive,
-    endpointIdentifier: self.endpointId,
+    endpointIdentifier: identity.endpointId,
     willSupplyUUIEs: false,
     maintainConnection: false,
     supportsAssignedGK: false,
   };
 }
 
-export function unregistrationRequest(self: Self): RequestOf<'URQ'> {
+export function unregistrationRequest(identity: RasIdentity): RequestOf<'URQ'> {
   return {
-    callSignalAddress: [toTransport(self.terminal.address)],
-    endpointIdentifier: self.endpointId,
-    gatekeeperIdentifier: self.gatekeeperId,
+    callSignalAddress: [toTransport(identity.terminal.address)],
+    endpointIdentifier: identity.endpointId,
+    gatekeeperIdentifier: identity.gatekeeperId,
   };
 }
 
 type Report = Omit<RasBody<'infoRequestResponse'>, 'requestSeqNum'>;
 
-export function infoReport(self: Self, endpointIdentifier: string, calls: readonly PerCallInfo[]): Report {
+export function infoReport(identity: RasIdentity, endpointIdentifier: string, calls: readonly PerCallInfo[]): Report {
   return {
-    endpointType: endpointTypeOf(self.terminal.role, self.product),
+    endpointType: endpointTypeOf(identity.terminal.role, identity.product),
     endpointIdentifier,
-    rasAddress: rasAddressOf(self),
-    callSignalAddress: [toTransport(self.terminal.address)],
-    endpointAlias: aliasesOf(self),
+    rasAddress: rasAddressOf(identity),
+    callSignalAddress: [toTransport(identity.terminal.address)],
+    endpointAlias: aliasesOf(identity),
     perCallInfo: calls.length > 0 ? calls : undefined,
     needResponse: false,
   };

@@ -2,8 +2,8 @@
 // are never emitted synchronously from a method call. Rates are per direction, whereas the wire format has the sum of
 // both.
 
-import type { Signer } from '../../wire/h323/h235-auth.ts';
-import type { Address, Alias, H323Failure, H323StackInit, Registration, TerminalInit } from '../types.ts';
+import type { H235Signer } from '../../wire/h323/h235-auth.ts';
+import type { H323Address, H323Alias, H323Failure, H323Registration, H323StackInit, H323TerminalInit } from '../types.ts';
 
 /** Shared by all terminals of a stack. */
 export interface RasComponents
@@ -11,19 +11,19 @@ export interface RasComponents
   readonly rasMs: number;
 }
 
-export interface RasTerminal extends Pick<TerminalInit, 'role' | 'aliases'> {
+export interface RasTerminal extends Pick<H323TerminalInit, 'role' | 'aliases'> {
   /** The call signaling address advertised to peers. It must be unique, because gatekeepers identify terminals by it. */
-  readonly address: Address;
+  readonly address: H323Address;
 }
 
-export interface Ras extends Registration {
+export interface Ras extends H323Registration {
   /** Requests admission. It waits for a pending registration, and is refused if there is no registration. */
   admit(init: AdmissionInit, listener: AdmissionListener): Admission;
   /**
    * Signs Q.931 messages: `tokens()` go into cryptoTokens, and `seal` then signs the message without its TPKT header.
    * Null without a password.
    */
-  readonly signer: Signer | null;
+  readonly signer: H235Signer | null;
   /** Silently discards all admissions and registers again. */
   cut(): void;
   /** Reports overdue teardown requests. After that, nothing is sent or emitted. */
@@ -37,16 +37,16 @@ export interface AdmissionInit {
   readonly callId: Uint8Array;
   readonly conferenceId: Uint8Array;
   /** The callee of an outgoing call, or the caller of an incoming one. */
-  readonly peerAliases: readonly Alias[];
-  readonly peerAddress: Address | null;
+  readonly peerAliases: readonly H323Alias[];
+  readonly peerAddress: H323Address | null;
   readonly bitsPerSecond: number;
 }
 
 export interface Grant {
   /** Destination of the Setup, already checked by `admit`. For an incoming call, the local address. */
-  readonly address: Address;
+  readonly address: H323Address;
   /** Destination aliases for the Setup, which the gatekeeper may have rewritten. */
-  readonly peerAliases: readonly Alias[];
+  readonly peerAliases: readonly H323Alias[];
   /** May be less than requested. */
   readonly bitsPerSecond: number;
   /** For the Setup's endpointIdentifier. Null unless the gatekeeper routes the call. */

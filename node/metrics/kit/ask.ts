@@ -2,25 +2,25 @@
 // The response size is limited, and redirects are not followed because they would forward the credentials. Errors have
 // user-facing messages.
 
-import { lookUp } from '../../base/json-path.ts';
+import { getAtJsonPath } from '../../base/json-path.ts';
 import { networkDetail } from '../../base/network-cause.ts';
-import { parseRetryAfterMs, retryWaits } from '../../base/retry.ts';
-import type { Answer, Question } from '../metric.ts';
+import { exponentialBackoff, parseRetryAfterMs } from '../../base/retry.ts';
+import type { SourceRequest, SourceResponse } from '../metric.ts';
 
 /** The parsed response takes several times as much memory. */
-export const ANSWER_MIB_MAX = 16;
+export const RESPONSE_MIB_MAX = 16;
 const TRIES_MAX = 3;
 const WAIT_MS_MAX = 20_000;
-const BUSY: readonly number[] = [429, 502, 503, 504];
-const MEANING: Readonly<Record<number, string>> = {
+const RETRYABLE_STATUSES: readonly number[] = [429, 502, 503, 504];
+const STATUS_MESSAGES: Readonly<Record<number, string>> = {
   401: 'the credentials were rejected',
   403: 'the credentials lack permission',
   404: 'the API was not found at this address',
   429: 'rate-limited',
 };
-const backOffMs = retryWaits({ firstMs: 500, maxMs: WAIT_MS_MAX });
+const backOffMs = exponentialBackoff({ firstMs: 500, maxMs: WAIT_MS_MAX });
 
-export interface AskComponents {
+export interface SourceRequestComponents {
   readonly signal: AbortSignal;
   /** Resolves early when the signal aborts. */
   readonly wait: (ms: number) => Promise<void>;
@@ -31,7 +31,7 @@ async function textOf({ body }: Response): Promise<string> {
   let bytes = 0;
   for await (const chunk of body ?? []) {
     bytes += chunk.length;
-    if (bytes > ANSWER_MIB_MAX * 2 ** 20) throw new Error(`the response is larger than ${ANSWER_MIB_MAX} MiB: narrow the query`);
+    if (bytes > RESPONSE_MIB_MAX * 2 ** 20) throw new Error(`the response is larger than ${RESPONSE_MIB_MAX} MiB: narrow the query`);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString();
@@ -46,7 +46,7 @@ function jsonOf(text: string): unknown {
   }
 }
 
-async function askOnce({ url, headers, body }: Question, signal: AbortSignal): Promise<Answer & { status: number }> {
+async function requestOnce({ url, headers, body }: SourceRequest, signal: AbortSignal): Promise<SourceResponse & { status: number }> {
   try {
     const response = await fetch(url, { headers, signal, redirect: 'manual', ...(body === undefined ? {} : { method: 'POST', body }) });
     return { status: response.status, headers: response.headers, json: jsonOf(await textOf(response)) };
@@ -56,36 +56,36 @@ async function askOnce({ url, headers, body }: Question, signal: AbortSignal): P
   }
 }
 
-function refusal(status: number, json: unknown): Error {
+function statusError(status: number, json: unknown): Error {
   const meaning =
-    status >= 300 && status < 400 ? 'the server redirects: use the final address' : (MEANING[status] ?? 'the request was rejected');
-  const said = [['error'], ['message'], ['errors', 0, 'message']]
-    .map((path) => lookUp(json, path))
+    status >= 300 && status < 400 ? 'the server redirects: use the final address' : (STATUS_MESSAGES[status] ?? 'the request was rejected');
+  const detail = [['error'], ['message'], ['errors', 0, 'message']]
+    .map((path) => getAtJsonPath(json, path))
     .find((text) => typeof text === 'string');
-  return new Error(`${meaning} (HTTP ${status})${said === undefined ? '' : `: ${said}`}`);
+  return new Error(`${meaning} (HTTP ${status})${detail === undefined ? '' : `: ${detail}`}`);
 }
 
-export async function ask(question: Question, { signal, wait }: AskComponents): Promise<Answer> {
+export async function requestSource(request: SourceRequest, { signal, wait }: SourceRequestComponents): Promise<SourceResponse> {
   for (let tries = 1; ; tries++) {
-    const { status, headers, json } = await askOnce(question, signal);
+    const { status, headers, json } = await requestOnce(request, signal);
     if (status === 200) return { json, headers };
     const waitMs = parseRetryAfterMs(headers.get('retry-after')) ?? backOffMs(tries, 1);
-    if (!BUSY.includes(status) || tries === TRIES_MAX || waitMs > WAIT_MS_MAX) throw refusal(status, json);
+    if (!RETRYABLE_STATUSES.includes(status) || tries === TRIES_MAX || waitMs > WAIT_MS_MAX) throw statusError(status, json);
     await wait(waitMs);
   }
 }
 
 /** Returns the server's time as the middle of the second in the Date header, or NaN without that header. */
-export const timeOf = ({ headers }: Answer): number => Date.parse(headers.get('date') ?? '') + 500;
+export const serverTimeMsOf = ({ headers }: SourceResponse): number => Date.parse(headers.get('date') ?? '') + 500;
 
 /** Validates a source address. It appears in the report, so it must not contain secrets. */
-export function addressComplaints(text: string): string[] {
+export function validateSourceAddress(text: string): string[] {
   const url = URL.parse(text);
   if (url === null || !/^https?:$/.test(url.protocol)) return ['the address must begin with http:// or https://'];
   return /[@?]/.test(text) ? ['the address must not contain a user, password or query: pass secrets in environment variables'] : [];
 }
 
-export function below(address: string, path: string): string {
+export function urlBelow(address: string, path: string): string {
   const { origin, pathname } = new URL(address);
   return `${origin}${pathname.replace(/\/+$/, '')}${path}`;
 }

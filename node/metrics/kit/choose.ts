@@ -7,21 +7,21 @@ import { parseDuration } from '../../base/duration.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
 import type { PulledSource, SourceContext } from '../metric.ts';
-import { type ChosenSource, titleOf } from './pull.ts';
+import { type ChosenSource, sourceTitleOf } from './pull.ts';
 
 /** Each source can add two megabytes to a report. */
 const SOURCES_MAX = 20;
 const QUERIES_MAX = 30;
 const TIMEOUT_MS = 60_000;
 
-export const UNIT = z.enum(['ms', 'bytes', 'count', 'percent', 'bps', 'mos', 'usd']);
+export const metricUnitSchema = z.enum(['ms', 'bytes', 'count', 'percent', 'bps', 'mos', 'usd']);
 
 const NO_DURATION = 'must be a duration such as 90s';
 const DURATION = z
   .string(NO_DURATION)
   .transform((text) => (parseDuration(text.replace(/^-/, '')) ?? Number.NaN) * (text.startsWith('-') ? -1 : 1))
   .pipe(z.number(NO_DURATION));
-const QUERY = z.strictObject({ name: z.string().min(1), query: z.string().min(1), unit: UNIT.default('count') });
+const QUERY = z.strictObject({ name: z.string().min(1), query: z.string().min(1), unit: metricUnitSchema.default('count') });
 const ENTRY = z.strictObject({
   source: z.string(),
   from: z.union([z.string(), z.number().transform(String)]).optional(),
@@ -66,17 +66,16 @@ function chooseOne(entry: SourceEntry, known: readonly PulledSource[], variable:
     const names = known.map(({ name }) => name);
     return fail(problem(`unknown metric source "${word}"`, `use NAME=FROM; ${suggestion(word, names)}`));
   }
-  const { name, fromVariable, example, takes, secrets } = source;
+  const { name, fromVariable, example, supportedKeys, secrets } = source;
   const from = entry.from || (fromVariable === undefined ? '' : (variable(fromVariable) ?? ''));
   const settings = { from, queries: entry.queries ?? [], defaults: entry.defaults ?? true, where: entry.where };
-  const complaints = from === '' ? ['no address is given'] : source.complaints({ settings, variable });
+  const errors = from === '' ? ['no address is given'] : source.validate({ settings, variable });
   for (const key of ['queries', 'where'] as const)
-    if (entry[key] !== undefined && !takes.includes(key)) complaints.push(`this source does not support ${key}`);
-  if (!settings.defaults && settings.queries.length === 0) complaints.push('nothing to query: defaults is false and there are no queries');
-  if (new Set(settings.queries.map((query) => query.name)).size < settings.queries.length)
-    complaints.push('two queries have the same name');
+    if (entry[key] !== undefined && !supportedKeys.includes(key)) errors.push(`this source does not support ${key}`);
+  if (!settings.defaults && settings.queries.length === 0) errors.push('nothing to query: defaults is false and there are no queries');
+  if (new Set(settings.queries.map((query) => query.name)).size < settings.queries.length) errors.push('two queries have the same name');
   const hint = `for example --source ${name}=${example}${secrets.length === 0 ? '' : `; set the credentials in ${secrets.join(' or ')}`}`;
-  if (complaints.length > 0) return fail(...complaints.map((text) => problem(`source ${name}: ${text}`, hint)));
+  if (errors.length > 0) return fail(...errors.map((text) => problem(`source ${name}: ${text}`, hint)));
   return ok({ source, settings, timeoutMs: entry.timeout ?? TIMEOUT_MS, clockAheadMs: entry.clockAhead ?? null });
 }
 
@@ -90,7 +89,7 @@ export function chooseSources(
   const results = entries.map((entry) => chooseOne(entry, known, variable));
   const chosen = results.flatMap((result) => (result.ok ? result.value : []));
   const problems = results.flatMap((result) => (result.ok ? [] : result.problems));
-  const twice = chosen.map(titleOf).filter((title, index, all) => all.indexOf(title) < index);
-  problems.push(...twice.map((title) => problem(`source ${title} is specified twice`, 'specify it once, with all its queries')));
+  const duplicates = chosen.map(sourceTitleOf).filter((title, index, all) => all.indexOf(title) < index);
+  problems.push(...duplicates.map((title) => problem(`source ${title} is specified twice`, 'specify it once, with all its queries')));
   return problems.length > 0 ? fail(...problems) : ok(chosen);
 }

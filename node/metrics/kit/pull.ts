@@ -5,13 +5,13 @@
 import { ZodError } from 'zod';
 import { formatDuration } from '../../base/duration.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
-import type { SourceReading } from '../../report/analysis/types.ts';
-import type { PulledSource, SourceContext, SourceSettings, Span } from '../metric.ts';
-import { ask } from './ask.ts';
-import { beginReading, gapOf, NOTHING, safeText } from './reading.ts';
+import type { MetricSourceData } from '../../report/analysis/types.ts';
+import type { PulledSource, SourceContext, SourceSettings, SourceTimeRange } from '../metric.ts';
+import { requestSource } from './ask.ts';
+import { beginReading, gapOf, NO_DATA_MESSAGE, safeText } from './reading.ts';
 
 /** Uncertainty of a Date header: it has whole seconds, and servers cache it for one more. */
-const CLOCK_DOUBT_MS = 1500;
+const CLOCK_UNCERTAINTY_MS = 1500;
 
 export interface ChosenSource {
   readonly source: PulledSource;
@@ -28,9 +28,9 @@ export interface PullComponents {
   readonly after: (ms: number, callback: () => void) => () => void;
 }
 
-export const titleOf = ({ source, settings }: ChosenSource): string => `${source.name} ${settings.from}`;
+export const sourceTitleOf = ({ source, settings }: ChosenSource): string => `${source.name} ${settings.from}`;
 
-export const clockWords = (aheadMs: number): string =>
+export const formatClockOffset = (aheadMs: number): string =>
   `its clock is ${formatDuration(Math.round(Math.abs(aheadMs) / 1000) * 1000)} ${aheadMs > 0 ? 'ahead of' : 'behind'} this machine's`;
 
 interface Session {
@@ -56,7 +56,7 @@ async function inSession<T>(chosen: ChosenSource, { variable, after }: PullCompo
   };
   try {
     return await work({
-      context: { settings: chosen.settings, variable, signal, ask: (question) => ask(question, { signal, wait }) },
+      context: { settings: chosen.settings, variable, signal, request: (question) => requestSource(question, { signal, wait }) },
       secrets,
       reasonOf,
     });
@@ -65,13 +65,13 @@ async function inSession<T>(chosen: ChosenSource, { variable, after }: PullCompo
   }
 }
 
-async function greet(source: PulledSource, { context, reasonOf }: Session, wallNowMs: () => number): Promise<Result<number>> {
+async function probe(source: PulledSource, { context, reasonOf }: Session, wallNowMs: () => number): Promise<Result<number>> {
   try {
-    const askedMs = wallNowMs();
-    const theirsMs = await source.check(context);
-    const halfTripMs = (wallNowMs() - askedMs) / 2;
-    const aheadMs = Math.round(theirsMs - askedMs - halfTripMs);
-    return ok(Math.abs(aheadMs) > CLOCK_DOUBT_MS + halfTripMs ? aheadMs : 0);
+    const sentMs = wallNowMs();
+    const sourceMs = await source.check(context);
+    const halfTripMs = (wallNowMs() - sentMs) / 2;
+    const aheadMs = Math.round(sourceMs - sentMs - halfTripMs);
+    return ok(Math.abs(aheadMs) > CLOCK_UNCERTAINTY_MS + halfTripMs ? aheadMs : 0);
   } catch (error) {
     return fail({ code: 'QUILT_SOURCE', message: reasonOf(error) });
   }
@@ -79,20 +79,20 @@ async function greet(source: PulledSource, { context, reasonOf }: Session, wallN
 
 /** Returns how far the source's clock is ahead (0 if within the measurement error), or why the source does not work. */
 export const checkSource = (chosen: ChosenSource, components: PullComponents): Promise<Result<number>> =>
-  inSession(chosen, components, (session) => greet(chosen.source, session, components.wallNowMs));
+  inSession(chosen, components, (session) => probe(chosen.source, session, components.wallNowMs));
 
 /** `run` is in Unix time, by the coordinator's clock. */
-export function pullSource(chosen: ChosenSource, run: Span, components: PullComponents): Promise<SourceReading> {
+export function pullSource(chosen: ChosenSource, run: SourceTimeRange, components: PullComponents): Promise<MetricSourceData> {
   return inSession(chosen, components, async (session) => {
     const { context, secrets, reasonOf } = session;
-    const greeted = await greet(chosen.source, session, components.wallNowMs);
-    if (!greeted.ok)
-      return { source: titleOf(chosen), series: [], markers: [], missing: greeted.problems.map(({ message }) => gapOf(message)) };
-    const aheadMs = chosen.clockAheadMs ?? greeted.value;
+    const probed = await probe(chosen.source, session, components.wallNowMs);
+    if (!probed.ok)
+      return { source: sourceTitleOf(chosen), series: [], markers: [], missing: probed.problems.map(({ message }) => gapOf(message)) };
+    const aheadMs = chosen.clockAheadMs ?? probed.value;
     const span = { fromMs: Math.round(run.fromMs + aheadMs), toMs: Math.round(run.toMs + aheadMs) };
-    const findings = beginReading(titleOf(chosen), span, secrets);
+    const findings = beginReading(sourceTitleOf(chosen), span, secrets);
     if (chosen.clockAheadMs === null && aheadMs !== 0)
-      findings.lack(`${clockWords(aheadMs)}: its timestamps were corrected by that offset (clockAhead)`);
+      findings.reportGap(`${formatClockOffset(aheadMs)}: its timestamps were corrected by that offset (clockAhead)`);
     const failures = new Map<string, string[]>();
     const part = (name: string, work: () => Promise<void>): Promise<void> =>
       work().catch((error) => {
@@ -102,10 +102,10 @@ export function pullSource(chosen: ChosenSource, run: Span, components: PullComp
     await part('the remaining data', () => chosen.source.pull({ ...context, span, findings, part }));
     for (const [reason, names] of failures) {
       const all = names.join(', ');
-      findings.lack(reason === NOTHING ? `no samples of ${all} during the run` : `${reason}; missing: ${all}`);
+      findings.reportGap(reason === NO_DATA_MESSAGE ? `no samples of ${all} during the run` : `${reason}; missing: ${all}`);
     }
     const reading = findings.end();
     if (failures.size > 0 || reading.series.length + reading.markers.length > 0) return reading;
-    return { ...reading, missing: [gapOf(NOTHING), ...reading.missing] };
+    return { ...reading, missing: [gapOf(NO_DATA_MESSAGE), ...reading.missing] };
   });
 }

@@ -2,29 +2,29 @@
 // and all sizes are limited. A series without samples for a while gets a break, so that charts do not draw across it.
 // Anything dropped by a limit is reported as a gap.
 
-import { clean } from '../../base/clean-text.ts';
-import type { Marker, Missing, OutsideSeries, SourceReading } from '../../report/analysis/types.ts';
+import { sanitizeLine } from '../../base/clean-text.ts';
+import type { ExternalSeries, Marker, MetricSourceData, MissingData } from '../../report/analysis/types.ts';
 import { seriesKey, seriesLabel } from '../../report/series.ts';
-import type { Findings, Line, Span } from '../metric.ts';
-import { addSample, createExtremes, type Extremes, type Point, peakOf, pointsOf } from './extremes.ts';
+import type { ReadingSink, SourceSeriesId, SourceTimeRange } from '../metric.ts';
+import { addSample, createMinMaxSeries, type MinMaxSeries, peakOf, pointsOf, type TimedValue } from './extremes.ts';
 
-export const READING_BOUNDS = { linesHeld: 5000, charts: 40, linesInChart: 12, markers: 200, gaps: 30, tags: 12, textLength: 300 } as const;
+export const READING_LIMITS = { linesHeld: 5000, charts: 40, linesInChart: 12, markers: 200, gaps: 30, tags: 12, textLength: 300 } as const;
 /** An interval longer than this multiple of the median sample interval is a gap. */
 const HOLE_DISTANCES = 3;
 
-interface Held extends Line {
-  readonly extremes: Extremes;
+interface BufferedSeries extends SourceSeriesId {
+  readonly extremes: MinMaxSeries;
 }
 
 export const safeText = (text: string, secrets: readonly string[]): string =>
-  clean(secrets.reduce((rest, secret) => rest.replaceAll(secret, '[secret]'), text).slice(0, READING_BOUNDS.textLength));
+  sanitizeLine(secrets.reduce((rest, secret) => rest.replaceAll(secret, '[secret]'), text).slice(0, READING_LIMITS.textLength));
 
 /** The message for a source without data, and the error that a query without samples throws. */
-export const NOTHING = 'no data for the time range of the run';
+export const NO_DATA_MESSAGE = 'no data for the time range of the run';
 
-export const gapOf = (text: string): Missing => ({ text, fromMs: null, toMs: null });
+export const gapOf = (text: string): MissingData => ({ text, fromMs: null, toMs: null });
 
-function holesIn(points: readonly Point[], stepMs: number, durationMs: number): Span[] {
+function holesIn(points: readonly TimedValue[], stepMs: number, durationMs: number): SourceTimeRange[] {
   if (points.length < 3) return [];
   const times = [0, ...points.map(([atMs]) => atMs), durationMs];
   const spans = times.slice(1).map((toMs, index) => ({ fromMs: times[index]!, toMs }));
@@ -33,7 +33,7 @@ function holesIn(points: readonly Point[], stepMs: number, durationMs: number): 
   return spans.filter(({ fromMs, toMs }) => toMs - fromMs > HOLE_DISTANCES * usualMs);
 }
 
-function draw({ extremes, ...line }: Held, durationMs: number): { series: OutsideSeries; holes: Span[] } {
+function draw({ extremes, ...line }: BufferedSeries, durationMs: number): { series: ExternalSeries; holes: SourceTimeRange[] } {
   const points = pointsOf(extremes);
   const holes = holesIn(points, extremes.stepMs, durationMs);
   const breaks = holes.map(({ fromMs, toMs }) => [Math.round((fromMs + toMs) / 2), null] as const);
@@ -43,9 +43,9 @@ function draw({ extremes, ...line }: Held, durationMs: number): { series: Outsid
 }
 
 /** Selects the series with the highest peaks, which are the ones of interest among hundreds of hosts. */
-function choose(held: ReadonlyMap<string, Held>, gaps: Missing[]): Held[] {
-  const { charts: chartsMax, linesInChart } = READING_BOUNDS;
-  const charts = new Map<string, { line: Held; peak: number }[]>();
+function choose(held: ReadonlyMap<string, BufferedSeries>, gaps: MissingData[]): BufferedSeries[] {
+  const { charts: chartsMax, linesInChart } = READING_LIMITS;
+  const charts = new Map<string, { line: BufferedSeries; peak: number }[]>();
   for (const key of [...held.keys()].sort()) {
     const line = held.get(key)!;
     if (!charts.has(line.name)) charts.set(line.name, []);
@@ -62,8 +62,8 @@ function choose(held: ReadonlyMap<string, Held>, gaps: Missing[]): Held[] {
 }
 
 /** Merges identical gaps, so that a silent host is reported once rather than for each of its series. */
-function silences(drawn: readonly ReturnType<typeof draw>[]): Missing[] {
-  const bySpan = new Map<string, { hole: Span; first: string; count: number }>();
+function sampleGaps(drawn: readonly ReturnType<typeof draw>[]): MissingData[] {
+  const bySpan = new Map<string, { hole: SourceTimeRange; first: string; count: number }>();
   for (const { series, holes } of drawn) {
     for (const hole of holes) {
       const key = `${hole.fromMs} ${hole.toMs}`;
@@ -78,48 +78,53 @@ function silences(drawn: readonly ReturnType<typeof draw>[]): Missing[] {
 }
 
 /** `span` is the time range of the run on the source's clock. */
-export function beginReading(source: string, span: Span, secrets: readonly string[] = []): Findings & { end(): SourceReading } {
+export function beginReading(
+  source: string,
+  span: SourceTimeRange,
+  secrets: readonly string[] = [],
+): ReadingSink & { end(): MetricSourceData } {
   const durationMs = Math.round(span.toMs - span.fromMs);
-  const held = new Map<string, Held>();
+  const held = new Map<string, BufferedSeries>();
   const markers: Marker[] = [];
-  const gaps: Missing[] = [];
-  const beyond = { samples: 0, markers: 0 };
+  const gaps: MissingData[] = [];
+  const dropped = { samples: 0, markers: 0 };
   const safe = (text: string): string => safeText(text, secrets);
   const isInside = (atMs: number): boolean => atMs >= span.fromMs && atMs <= span.toMs;
   const runMs = (atMs: number): number => Math.min(durationMs, Math.max(0, Math.round(atMs - span.fromMs)));
   return {
-    line({ name, tags, unit }) {
+    addSeries({ name, tags, unit }) {
       const key = seriesKey(name, tags);
       return (atMs, value) => {
         if (!isInside(atMs) || !Number.isFinite(value)) return;
-        if (!held.has(key) && held.size < READING_BOUNDS.linesHeld) {
-          const pairs = Object.entries(tags).slice(0, READING_BOUNDS.tags);
+        if (!held.has(key) && held.size < READING_LIMITS.linesHeld) {
+          const pairs = Object.entries(tags).slice(0, READING_LIMITS.tags);
           held.set(key, {
             name: safe(name),
             tags: Object.fromEntries(pairs.map((pair) => pair.map(safe))),
             unit,
-            extremes: createExtremes(),
+            extremes: createMinMaxSeries(),
           });
         }
         const line = held.get(key);
-        if (line === undefined) beyond.samples += 1;
+        if (line === undefined) dropped.samples += 1;
         else addSample(line.extremes, runMs(atMs), value);
       };
     },
-    mark(atMs, kind, text) {
+    annotate(atMs, kind, text) {
       if (!isInside(atMs)) return;
-      if (markers.length < READING_BOUNDS.markers) markers.push({ atMs: runMs(atMs), kind, text: safe(text) });
-      else beyond.markers += 1;
+      if (markers.length < READING_LIMITS.markers) markers.push({ atMs: runMs(atMs), kind, text: safe(text) });
+      else dropped.markers += 1;
     },
-    lack(text, when) {
+    reportGap(text, when) {
       gaps.push(when === undefined ? gapOf(safe(text)) : { text: safe(text), fromMs: runMs(when.fromMs), toMs: runMs(when.toMs) });
     },
     end() {
-      if (beyond.samples > 0) gaps.push(gapOf(`${beyond.samples} samples were dropped at the limit of ${READING_BOUNDS.linesHeld} series`));
-      if (beyond.markers > 0) gaps.push(gapOf(`${beyond.markers} events were dropped at the limit of ${READING_BOUNDS.markers}`));
+      if (dropped.samples > 0)
+        gaps.push(gapOf(`${dropped.samples} samples were dropped at the limit of ${READING_LIMITS.linesHeld} series`));
+      if (dropped.markers > 0) gaps.push(gapOf(`${dropped.markers} events were dropped at the limit of ${READING_LIMITS.markers}`));
       const drawn = choose(held, gaps).map((line) => draw(line, durationMs));
-      const all = [...gaps, ...silences(drawn)];
-      const missing = all.slice(0, READING_BOUNDS.gaps);
+      const all = [...gaps, ...sampleGaps(drawn)];
+      const missing = all.slice(0, READING_LIMITS.gaps);
       if (all.length > missing.length) missing.push(gapOf(`and ${all.length - missing.length} more gaps`));
       return { source, series: drawn.map(({ series }) => series), markers: markers.sort((left, right) => left.atMs - right.atMs), missing };
     },

@@ -7,7 +7,7 @@ import type { Tags } from '../../report/stats-types.ts';
 /** Longer lines are skipped, because the search for pairs is quadratic in the worst case. */
 const LINE_LENGTH_MAX = 2000;
 
-export interface Printed {
+export interface CheckMetric {
   readonly name: string;
   readonly tags: Tags;
   readonly value: number;
@@ -20,39 +20,39 @@ const pairsIn = (text: string): [string, string][] =>
   ]);
 
 /** A unit suffix (`12ms`, `3i`) is ignored. */
-const printed = (name = '', value = '', tags = ''): Printed => ({
+const checkMetric = (name = '', value = '', tags = ''): CheckMetric => ({
   name,
   value: Number.parseFloat(value),
   tags: Object.fromEntries(pairsIn(tags)),
 });
 
-function metricsInLine(format: string, line: string): Printed[] {
-  const words = line.trim().split(/\s+/);
+function metricsInLine(format: string, line: string): CheckMetric[] {
+  const tokens = line.trim().split(/\s+/);
   switch (format) {
     case 'graphite_plaintext': {
-      const [name, value] = words;
-      return [printed(name, value)];
+      const [name, value] = tokens;
+      return [checkMetric(name, value)];
     }
     case 'opentsdb_line': {
-      const [name, , value] = words;
-      return [printed(name, value, line)];
+      const [name, , value] = tokens;
+      return [checkMetric(name, value, line)];
     }
     case 'influxdb_line': {
-      const [series = '', fields = ''] = words;
-      return pairsIn(fields).map(([field, value]) => printed(`${series.split(',')[0]}.${field}`, value, series));
+      const [series = '', fields = ''] = tokens;
+      return pairsIn(fields).map(([field, value]) => checkMetric(`${series.split(',')[0]}.${field}`, value, series));
     }
     case 'nagios_perfdata':
-      return pairsIn(line.split('|')[1] ?? '').map(([name, value]) => printed(name, value));
+      return pairsIn(line.split('|')[1] ?? '').map(([name, value]) => checkMetric(name, value));
     case 'prometheus_text': {
       const [, name, labels, value] = /^([\w:]+)(\{.*\})?\s+(\S+)/.exec(line) ?? [];
-      return [printed(name, value, labels)];
+      return [checkMetric(name, value, labels)];
     }
     default:
       return [];
   }
 }
 
-export const metricsIn = (format: string, output: string): Printed[] =>
+export const parseCheckOutput = (format: string, output: string): CheckMetric[] =>
   output
     .split('\n')
     .flatMap((line) => (line.length > LINE_LENGTH_MAX ? [] : metricsInLine(format, line)))

@@ -3,14 +3,14 @@
 // become chart markers.
 
 import { z } from 'zod';
-import { addressComplaints, below, timeOf } from '../kit/ask.ts';
-import type { Answer, PullContext, PulledSource, SourceContext } from '../metric.ts';
-import { metricsIn, type Printed } from './check-output.ts';
+import { serverTimeMsOf, urlBelow, validateSourceAddress } from '../kit/ask.ts';
+import type { PullContext, PulledSource, SourceContext, SourceResponse } from '../metric.ts';
+import { type CheckMetric, parseCheckOutput } from './check-output.ts';
 
 const PAGE_EVENTS = 200;
 const PAGES_MAX = 50;
 const HISTORY_LENGTH = 21;
-const STATUS_WORDS = ['ok', 'warning', 'critical'];
+const STATUS_NAMES = ['ok', 'warning', 'critical'];
 
 const NAME = z.object({ name: z.string() });
 const POINT = z.object({
@@ -34,13 +34,13 @@ const EVENT = z.object({
 const EVENTS = z.array(EVENT);
 type SensuEvent = z.infer<typeof EVENT>;
 
-function askPage({ settings: { from, where }, variable, ask }: SourceContext, limit: number, token = ''): Promise<Answer> {
+function requestPage({ settings: { from, where }, variable, request }: SourceContext, limit: number, token = ''): Promise<SourceResponse> {
   const namespace = new URL(from).hash.slice(1) || variable('SENSU_NAMESPACE') || 'default';
   const search = [`limit=${limit}`];
   if (token !== '') search.push(`continue=${encodeURIComponent(token)}`);
   if (where !== undefined) search.push(`fieldSelector=${encodeURIComponent(where)}`);
-  const url = below(from, `/api/core/v2/namespaces/${encodeURIComponent(namespace)}/events?${search.join('&')}`);
-  return ask({ url, headers: { authorization: `Key ${variable('SENSU_API_KEY')}` } });
+  const url = urlBelow(from, `/api/core/v2/namespaces/${encodeURIComponent(namespace)}/events?${search.join('&')}`);
+  return request({ url, headers: { authorization: `Key ${variable('SENSU_API_KEY')}` } });
 }
 
 /** Timestamps use whichever unit the check printed, from seconds to nanoseconds. */
@@ -54,24 +54,24 @@ function readHistory({ entity, check }: SensuEvent, { findings, span }: PullCont
   if (!check?.history) return;
   const tags = { host: entity.metadata.name, check: check.metadata.name };
   const history = check.history.toSorted((left, right) => left.executed - right.executed);
-  const add = findings.line({ name: 'check_status', unit: 'count', tags });
+  const add = findings.addSeries({ name: 'check_status', unit: 'count', tags });
   for (const [index, { status, executed }] of history.entries()) {
     add(executed * 1000, status);
     if (status === (history[index - 1]?.status ?? status)) continue;
-    findings.mark(executed * 1000, 'alert', `${tags.check} on ${tags.host} is ${STATUS_WORDS[status] ?? `unknown (${status})`}`);
+    findings.annotate(executed * 1000, 'alert', `${tags.check} on ${tags.host} is ${STATUS_NAMES[status] ?? `unknown (${status})`}`);
   }
   const oldestMs = (history[0]?.executed ?? 0) * 1000;
   if (history.length >= HISTORY_LENGTH && oldestMs > span.fromMs)
-    findings.lack(`${tags.check} on ${tags.host}: Sensu keeps only the last ${HISTORY_LENGTH} results`, {
+    findings.reportGap(`${tags.check} on ${tags.host}: Sensu keeps only the last ${HISTORY_LENGTH} results`, {
       fromMs: span.fromMs,
       toMs: oldestMs,
     });
 }
 
-function pointsOf({ check, metrics }: SensuEvent): (Printed & { atMs: number })[] {
+function pointsOf({ check, metrics }: SensuEvent): (CheckMetric & { atMs: number })[] {
   const points = metrics?.points ?? [];
   if (points.length === 0 && check)
-    return metricsIn(check.output_metric_format, check.output).map((one) => ({ ...one, atMs: check.executed * 1000 }));
+    return parseCheckOutput(check.output_metric_format, check.output).map((one) => ({ ...one, atMs: check.executed * 1000 }));
   return points.map(({ name, value, timestamp, tags }) => ({
     name,
     value,
@@ -84,7 +84,7 @@ function pointsOf({ check, metrics }: SensuEvent): (Printed & { atMs: number })[
 function readPoints(event: SensuEvent, { findings, span }: PullContext): boolean {
   const points = pointsOf(event);
   for (const { name, value, atMs, tags } of points)
-    findings.line({ name, unit: 'count', tags: { host: event.entity.metadata.name, ...tags } })(atMs, value);
+    findings.addSeries({ name, unit: 'count', tags: { host: event.entity.metadata.name, ...tags } })(atMs, value);
   return points.some(({ atMs }) => atMs > span.toMs);
 }
 
@@ -94,22 +94,22 @@ export const metricSource: PulledSource = {
   example: 'https://sensu.example:8080#NAMESPACE',
   fromVariable: 'SENSU_API_URL',
   secrets: ['SENSU_API_KEY'],
-  takes: ['where'],
-  complaints: ({ settings, variable }) => [
-    ...addressComplaints(settings.from),
+  supportedKeys: ['where'],
+  validate: ({ settings, variable }) => [
+    ...validateSourceAddress(settings.from),
     ...(variable('SENSU_API_KEY') ? [] : ['SENSU_API_KEY is not set']),
   ],
   async check(context) {
-    const answer = await askPage(context, 1);
-    EVENTS.parse(answer.json);
-    return timeOf(answer);
+    const response = await requestPage(context, 1);
+    EVENTS.parse(response.json);
+    return serverTimeMsOf(response);
   },
   async pull(context) {
     let token = '';
     let pages = 0;
     let hasLaterPoints = false;
     do {
-      const { json, headers } = await askPage(context, PAGE_EVENTS, token);
+      const { json, headers } = await requestPage(context, PAGE_EVENTS, token);
       for (const event of EVENTS.parse(json)) {
         readHistory(event, context);
         if (readPoints(event, context)) hasLaterPoints = true;
@@ -117,7 +117,7 @@ export const metricSource: PulledSource = {
       token = headers.get('sensu-continue') ?? '';
     } while (token !== '' && ++pages < PAGES_MAX);
     if (hasLaterPoints)
-      context.findings.lack('newer metric points have replaced those of the run: query the database to which Sensu forwards them');
+      context.findings.reportGap('newer metric points have replaced those of the run: query the database to which Sensu forwards them');
     if (token !== '') throw new Error(`there are more than ${PAGES_MAX * PAGE_EVENTS} events: narrow them with "where"`);
   },
 };

@@ -2,28 +2,28 @@
 // covers the time from T0 to the end of the load. Data outside that range comes from swarm formation or from a wrong
 // clock.
 
-import { select } from '../aggregate-read.ts';
+import { selectMetric } from '../aggregate-read.ts';
 import { valueAtPercentile } from '../histogram.ts';
-import { hasGapsOfLiving } from '../missing-load.ts';
+import { hasGapsOnSurvivors } from '../missing-load.ts';
 import { latencyMetrics } from '../places.ts';
-import { hiddenIn, hiderOf } from '../secrets.ts';
+import { createRunRedactor, redactStrings } from '../secrets.ts';
 import type { TypeMetrics } from '../stats-types.ts';
 import type { MetricSummary, Summary } from '../summary-types.ts';
 import { ALL_GROUPS } from '../timeline-merged.ts';
-import { heatColumns, keysOf, type PlannedAt, type Stretch, timelineReport } from '../timeline-report.ts';
+import { heatColumns, type PlannedAt, type TimelineRange, timelineKeys, timelineReport } from '../timeline-report.ts';
 import { changesOf, markersOf } from './changes.ts';
 import type { RequestMedians } from './changes-requests.ts';
-import { type Details, failuresOf, generatorOf, taintedOf } from './details.ts';
+import { failuresOf, generatorSeriesOf, taintedPeriodsOf, type WindowDetails } from './details.ts';
 import { meetingsOf } from './meetings.ts';
-import { hasClockFlaws, missingOf, type ReadRun } from './missing.ts';
+import { hasClockProblems, missingOf, type RunForAnalysis } from './missing.ts';
 import { qualityOf } from './quality.ts';
-import type { Analysis, Marker, Reproduction, SourceReading, Spectrum } from './types.ts';
+import type { Analysis, Marker, MetricSourceData, PercentileDistribution, Reproduction } from './types.ts';
 
-export interface AnalyzedRun extends ReadRun {
+export interface AnalyzedRun extends RunForAnalysis {
   /** Reads the stored curve of planned load; null if none was stored. */
   readonly plannedAt: PlannedAt | null;
   /** The period from T0 until the last endpoint had left. */
-  readonly stretch: Stretch;
+  readonly stretch: TimelineRange;
   readonly types: readonly TypeMetrics[];
   readonly requests?: RequestMedians | undefined;
   readonly reproduction: Reproduction;
@@ -53,11 +53,11 @@ function heatMetrics({ types, summary }: AnalyzedRun): string[] {
   return [...new Set([...latencyMetrics(types), ...setups])];
 }
 
-function spectraOf({ summary, aggregate }: ReadRun): Spectrum[] {
+function spectraOf({ summary, aggregate }: RunForAnalysis): PercentileDistribution[] {
   const trends = metricsOf(summary).filter(({ kind }) => kind === 'trend');
   return trends.flatMap(({ metric, unit, groups }) =>
     [ALL_GROUPS, ...groups.map(({ group }) => group)].flatMap((group) => {
-      const selected = select(aggregate, metric, group === ALL_GROUPS ? {} : { group });
+      const selected = selectMetric(aggregate, metric, group === ALL_GROUPS ? {} : { group });
       if (selected?.kind !== 'trend') return [];
       const { histogram } = selected;
       const percentiles = percentilesFor(histogram.count);
@@ -76,20 +76,20 @@ function spectraOf({ summary, aggregate }: ReadRun): Spectrum[] {
 const withTargets = ({ summary, targets }: AnalyzedRun): Summary =>
   targets === undefined ? summary : { ...summary, run: { targets, ...summary.run } };
 
-export function analyze(
+export function analyzeRun(
   run: AnalyzedRun,
-  details: Details,
-  sources: readonly SourceReading[] = [],
-  marks: readonly Marker[] = [],
+  details: WindowDetails,
+  sources: readonly MetricSourceData[] = [],
+  annotations: readonly Marker[] = [],
 ): Analysis {
   const { aggregate, t0SwarmMs, stretch, requests } = run;
-  const hide = hiderOf(run.summary, run.secrets);
-  const summary = hiddenIn(withTargets(run), hide);
-  const isLoadUnknown = hasClockFlaws(run.flaws) || hasGapsOfLiving(summary.integrity.gaps, summary.nodes);
+  const hide = createRunRedactor(run.summary, run.secrets);
+  const summary = redactStrings(withTargets(run), hide);
+  const isLoadUnknown = hasClockProblems(run.flaws) || hasGapsOnSurvivors(summary.integrity.gaps, summary.nodes);
   const timeline = timelineReport(aggregate, t0SwarmMs, stretch, run.plannedAt);
-  const keys = keysOf(aggregate, t0SwarmMs, stretch);
+  const keys = timelineKeys(aggregate, t0SwarmMs, stretch);
   const meetingBits = keys.map((key) => aggregate.timeline.points.get(key)?.meetings);
-  const markers = [...markersOf(summary, timeline), ...marks, ...sources.flatMap((source) => source.markers)];
+  const markers = [...markersOf(summary, timeline), ...annotations, ...sources.flatMap((source) => source.markers)];
   markers.sort((left, right) => left.atMs - right.atMs);
   return {
     analysisVersion: 1,
@@ -104,8 +104,8 @@ export function analyze(
     failures: failuresOf(summary, aggregate, details),
     quality: qualityOf(metricsOf(summary), aggregate.timeline, keys, t0SwarmMs),
     meetings: meetingsOf({ summary, timeline, points: meetingBits, details, t0SwarmMs }),
-    tainted: taintedOf(summary, aggregate, t0SwarmMs),
-    generator: generatorOf(details, keys, aggregate.timeline.stepS, timeline.atMs),
+    tainted: taintedPeriodsOf(summary, aggregate, t0SwarmMs),
+    generator: generatorSeriesOf(details, keys, aggregate.timeline.stepS, timeline.atMs),
     reproduction: run.reproduction,
   };
 }

@@ -2,21 +2,21 @@
 // unit and name, so a new endpoint type needs no change here. Only whole seconds under load are read, because the first
 // and last second of a run are partly empty.
 
-import { betterOf } from '../direction.ts';
+import { betterDirectionOf } from '../direction.ts';
 import type { MetricUnit } from '../stats-types.ts';
 import type { MetricSummary, Summary, TimelineMetric, TimelineReport } from '../summary-types.ts';
 import type { RequestMedians } from './changes-requests.ts';
-import type { Change } from './types.ts';
+import type { LevelShift } from './types.ts';
 
 type Column = readonly (number | null)[];
 type Group = TimelineReport['groups'][number];
 type Levels = Omit<TimelineMetric, 'kind' | 'perS'>;
-export type Times = Pick<TimelineReport, 'atMs' | 'stepMs'>;
+export type TimelineAxis = Pick<TimelineReport, 'atMs' | 'stepMs'>;
 
 /** The parts of a summary that change detection reads. */
-export type ChangedRun = Pick<Summary, 'categories' | 'events'> & { readonly run: Pick<Summary['run'], 'durationMs'> };
+export type ChangeDetectionInput = Pick<Summary, 'categories' | 'events'> & { readonly run: Pick<Summary['run'], 'durationMs'> };
 
-export interface Figure extends Pick<Change, 'aspect' | 'what' | 'unit'> {
+export interface WatchedSeries extends Pick<LevelShift, 'aspect' | 'what' | 'unit'> {
   readonly better: 'less' | 'more';
   readonly isCount: boolean;
   /** Overrides the minimum difference of the unit. */
@@ -47,59 +47,67 @@ const COARSE = [
 
 /** Excludes the generator's own metrics, durations that the scenario sets, and the phases of a request. */
 const UNWATCHED = /^(ep_start_lateness|swarm_time_error|browser_start|http_req_(blocked|service|waiting))$|_(session|call)_duration$/;
-const ANSWERS = /^(http|hls)_req_duration$/;
+const RESPONSES = /^(http|hls)_req_duration$/;
 const RECEIVED = /_(packets|msgs)_received$/;
 
-export interface Watched extends MetricSummary, Pick<Figure, 'better'> {}
+export interface WatchedMetric extends MetricSummary, Pick<WatchedSeries, 'better'> {}
 
 /** Returns the trends and rates that describe the target and have a known better direction. */
-export const watchedMetrics = ({ categories }: ChangedRun): Watched[] =>
+export const watchedMetrics = ({ categories }: ChangeDetectionInput): WatchedMetric[] =>
   categories
     .flatMap(({ metrics }) => metrics)
     .flatMap((each) => {
-      const better = betterOf(each.metric, each);
+      const better = betterDirectionOf(each.metric, each);
       const isWhole = Object.keys(each.tags).length === 0;
       return better === null || !isWhole || each.kind === 'counter' || UNWATCHED.test(each.metric) ? [] : { ...each, better };
     });
 
-export const isThroughput = (metric: string): boolean => ANSWERS.test(metric) || RECEIVED.test(metric);
+export const isThroughput = (metric: string): boolean => RESPONSES.test(metric) || RECEIVED.test(metric);
 export const throughputName = (metric: string): string => `${metric.replace('_req_duration', ' responses')}/s`;
 export const plannedOf = ({ planned, owned }: Group): readonly number[] => planned ?? owned;
 
-const added = (columns: readonly (readonly number[])[]): number[] =>
+const sumColumns = (columns: readonly (readonly number[])[]): number[] =>
   (columns[0] ?? []).map((_, point) => columns.reduce((sum, column) => sum + (column[point] ?? 0), 0));
 
-const loadedPoints = ({ run }: ChangedRun, { atMs, stepMs }: Times): number[] =>
+const loadedPoints = ({ run }: ChangeDetectionInput, { atMs, stepMs }: TimelineAxis): number[] =>
   [...atMs.keys()].filter((point) => atMs[point]! >= 0 && atMs[point]! + stepMs <= run.durationMs);
 
-function levelFigures({ metric, group, p50, p95, share }: Levels, { unit, better }: Watched, loaded: readonly number[]): Figure[] {
+function levelSeries(
+  { metric, group, p50, p95, share }: Levels,
+  { unit, better }: WatchedMetric,
+  loaded: readonly number[],
+): WatchedSeries[] {
   const differenceMin = COARSE.find(({ metrics }) => metrics.test(metric))?.differenceMin;
-  const figure = (aspect: Figure['aspect'], name: string, column: Column = []): Figure => {
+  const series = (aspect: WatchedSeries['aspect'], name: string, column: Column = []): WatchedSeries => {
     const points = loaded.filter((point) => typeof column[point] === 'number');
     const values = points.map((point) => column[point]!);
     return { aspect, what: `${name} of ${group}`, unit, better, isCount: false, differenceMin, points, values, drivers: [] };
   };
   if (share !== undefined)
-    return [{ ...figure(/fail|error|^checks$/.test(metric) ? 'errors' : 'quality', metric, share), unit: 'percent' }];
+    return [{ ...series(/fail|error|^checks$/.test(metric) ? 'errors' : 'quality', metric, share), unit: 'percent' }];
   const aspect = unit === 'ms' && !/jitter|stall/.test(metric) ? 'latency' : 'quality';
-  return [figure(aspect, `${metric} p50`, p50), ...(better === 'less' ? [figure(aspect, `${metric} p95`, p95)] : [])];
+  return [series(aspect, `${metric} p50`, p50), ...(better === 'less' ? [series(aspect, `${metric} p95`, p95)] : [])];
 }
 
-export function requestFigures(summary: ChangedRun, medians: RequestMedians): Figure[] {
+export function requestSeriesOf(summary: ChangeDetectionInput, medians: RequestMedians): WatchedSeries[] {
   const loaded = loadedPoints(summary, medians);
   return watchedMetrics(summary).flatMap((watched) =>
     medians.columns.flatMap((column) =>
-      column.metric === watched.metric ? levelFigures({ ...column, group: column.request }, watched, loaded) : [],
+      column.metric === watched.metric ? levelSeries({ ...column, group: column.request }, watched, loaded) : [],
     ),
   );
 }
 
 /** Yields the series one at a time, because together they are as large as the timeline. */
-export function* figuresOf(summary: ChangedRun, timeline: TimelineReport, isLoadUnknown: boolean): Generator<Figure> {
+export function* watchedSeriesOf(
+  summary: ChangeDetectionInput,
+  timeline: TimelineReport,
+  isLoadUnknown: boolean,
+): Generator<WatchedSeries> {
   const { groups, metrics, causes = [] } = timeline;
   const watched = new Map(watchedMetrics(summary).map((each) => [each.metric, each]));
   const loaded = loadedPoints(summary, timeline);
-  const everybody = added(groups.map(plannedOf));
+  const allPlanned = sumColumns(groups.map(plannedOf));
   for (const load of groups) {
     const { group } = load;
     const planned = plannedOf(load);
@@ -107,16 +115,16 @@ export function* figuresOf(summary: ChangedRun, timeline: TimelineReport, isLoad
     const levels = isLoadUnknown ? [planned, load.owned] : [planned];
     const count = (name: string, column: Column, points: readonly number[]) =>
       ({ what: `${name} of ${group}`, unit: 'count', isCount: true, points, values: points.map((point) => column[point] ?? 0) }) as const;
-    const errors = added(causes.filter((each) => each.side === 'target' && each.group === group).map(({ perS }) => perS));
+    const errors = sumColumns(causes.filter((each) => each.side === 'target' && each.group === group).map(({ perS }) => perS));
     if (errors.length > 0) yield { ...count('errors/s', errors, loaded), aspect: 'errors', better: 'less', drivers: levels };
     // While the planned load jumps, the expected count per second is unknown.
     const settled = loaded.filter((point) => Math.abs((planned[point + 1] ?? 0) - (planned[point - 1] ?? 0)) < planned[point]! / 2);
     for (const column of metrics.filter((each) => each.group === group)) {
       const metric = watched.get(column.metric);
-      if (metric !== undefined) yield* levelFigures(column, metric, loaded);
+      if (metric !== undefined) yield* levelSeries(column, metric, loaded);
       if (!isThroughput(column.metric)) continue;
       // Received data can come from any group.
-      const drivers = [...levels, load.started, ...(RECEIVED.test(column.metric) ? [everybody] : [])];
+      const drivers = [...levels, load.started, ...(RECEIVED.test(column.metric) ? [allPlanned] : [])];
       yield { ...count(throughputName(column.metric), column.perS, settled), aspect: 'throughput', better: 'more', drivers };
     }
   }

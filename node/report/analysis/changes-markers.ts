@@ -3,7 +3,7 @@
 
 import type { TimelineReport } from '../summary-types.ts';
 import { formatCount } from '../units.ts';
-import type { ChangedRun } from './changes-figures.ts';
+import type { ChangeDetectionInput } from './changes-figures.ts';
 import type { Marker } from './types.ts';
 
 /** A curve with more corners is a wave or random arrivals, and some corner would be near every change. */
@@ -30,14 +30,14 @@ function cornersOf(levels: readonly number[], atMs: readonly number[], tolerance
 
 /** A curve that changes direction often comes from random arrivals, and has the variance of a Poisson count. */
 function toleranceOf(levels: readonly number[]): number {
-  const ways = levels.slice(1).flatMap((level, index) => Math.sign(level - levels[index]!) || []);
-  const turns = ways.slice(1).filter((way, index) => way !== ways[index]).length;
+  const directions = levels.slice(1).flatMap((level, index) => Math.sign(level - levels[index]!) || []);
+  const turns = directions.slice(1).filter((way, index) => way !== directions[index]).length;
   const peak = Math.max(...levels);
   return Math.max(1, peak / 50, turns > Math.max(4, levels.length / 20) ? 3 * Math.sqrt(peak) : 0);
 }
 
 /** Returns the steps of the load ramp in time order. */
-export function markersOf({ run }: ChangedRun, { atMs, stepMs, groups }: TimelineReport): Marker[] {
+export function markersOf({ run }: ChangeDetectionInput, { atMs, stepMs, groups }: TimelineReport): Marker[] {
   // The stored curve ends with zero, which lowers the last point.
   const isUnderLoad = (_: number, point: number): boolean => atMs[point]! >= 0 && atMs[point]! + 2 * stepMs <= run.durationMs;
   const times = atMs.filter(isUnderLoad);
@@ -49,7 +49,11 @@ export function markersOf({ run }: ChangedRun, { atMs, stepMs, groups }: Timelin
     return corners.slice(0, -1).flatMap((corner, index) => {
       const from = levels[corner]!;
       const to = levels[corners[index + 1]!]!;
-      const marker = (does: string): Marker => ({ atMs: times[corner]! + stepMs / 2, kind: 'ramp', text: `the load of ${group} ${does}` });
+      const marker = (action: string): Marker => ({
+        atMs: times[corner]! + stepMs / 2,
+        kind: 'ramp',
+        text: `the load of ${group} ${action}`,
+      });
       if (Math.abs(to - from) > tolerance)
         return marker(`${to > from ? 'rises' : 'falls'} from ${formatCount(from)} to ${formatCount(to)}`);
       // A jump counts as one event.
@@ -60,7 +64,7 @@ export function markersOf({ run }: ChangedRun, { atMs, stepMs, groups }: Timelin
 }
 
 /** Places each event at the time it happened, which can be before it was recorded. Threshold events are effects, so they are excluded. */
-export const eventMarkers = (events: ChangedRun['events']): Marker[] =>
+export const eventMarkers = (events: ChangeDetectionInput['events']): Marker[] =>
   events
     .filter(({ atMs, kind }) => atMs >= 0 && kind !== 'threshold' && kind !== 'phase')
     .map(({ atMs, kind = 'event', text, spans }) => ({ atMs: atMs - (spans?.[0]?.agoMs ?? 0), kind, text }));

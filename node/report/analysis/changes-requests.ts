@@ -6,7 +6,7 @@ import { valueAtPercentile } from '../histogram.ts';
 import { requestName, requestRules } from '../request-tally.ts';
 import type { TypeMetrics, Window } from '../stats-types.ts';
 import type { TimelineMetric, TimelineReport } from '../summary-types.ts';
-import { addToTimeline, createTimeline, packTimeline, type Timeline } from '../timeline.ts';
+import { addToTimeline, compactTimeline, createTimeline, type Timeline } from '../timeline.ts';
 import { readTrend } from '../timeline-merged.ts';
 
 /** Each request costs one histogram per timeline point. The first requests that appear are the ones tracked. */
@@ -48,7 +48,7 @@ export function watchRequests(types: readonly TypeMetrics[], windowsMax: number)
         const name = rule && requestName(rule, tags);
         if (name) addToTimeline(timeline, startMs, metric, name, data);
       }
-      if (windows % PACK_EVERY_WINDOWS === 0) packTimeline(timeline);
+      if (windows % PACK_EVERY_WINDOWS === 0) compactTimeline(timeline);
     },
     finish: (t0SwarmMs) => timeline && mediansOf(timeline, t0SwarmMs),
   };

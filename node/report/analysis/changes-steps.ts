@@ -6,13 +6,13 @@
 import { median } from '../numbers.ts';
 
 /** A level shift between the index ranges [from, at) and [at, to). */
-export interface Step {
+export interface ChangePoint {
   readonly from: number;
   readonly at: number;
   readonly to: number;
 }
 
-export interface StepRule {
+export interface LevelShiftOptions {
   /** Minimum number of points in a level. If it is above one, shorter spikes are clipped. */
   readonly lengthMin: number;
   /** Lower bound of the noise. Without it, any deviation in a flat series would be significant. */
@@ -27,7 +27,7 @@ const SIDE_MAX = 120;
 const CORRELATION_MAX = 0.95;
 
 /** Estimates the standard deviation from the median difference between neighbors, which is robust against shifts and spikes. */
-export const roughness = (values: readonly number[]): number =>
+export const estimateNoise = (values: readonly number[]): number =>
   median(values.slice(1).map((value, index) => Math.abs(value - values[index]!))) / (0.6745 * Math.SQRT2);
 
 /** A Hampel filter over five points, which preserves edges. */
@@ -42,7 +42,7 @@ const clipped = (values: readonly number[], reach: number): number[] =>
   });
 
 /** `gain` is the sum of squares that the change point explains. */
-function bestCut(sums: Float64Array, from: number, to: number, lengthMin: number): Step & { gain: number } {
+function bestCut(sums: Float64Array, from: number, to: number, lengthMin: number): ChangePoint & { gain: number } {
   const level = (sums[to]! - sums[from]!) / (to - from);
   let best = from;
   let gain = -1;
@@ -81,7 +81,7 @@ function proposedCuts(sums: Float64Array, noise: number, lengthMin: number): num
 }
 
 /** Returns the difference between the two levels in standard errors. */
-function scoreOf(values: readonly number[], sums: Float64Array, { from, at, to }: Step, noise: number): number {
+function scoreOf(values: readonly number[], sums: Float64Array, { from, at, to }: ChangePoint, noise: number): number {
   const before = (sums[at]! - sums[from]!) / (at - from);
   const after = (sums[to]! - sums[at]!) / (to - at);
   let squares = 0;
@@ -95,19 +95,19 @@ function scoreOf(values: readonly number[], sums: Float64Array, { from, at, to }
   const seen = squares < 1e-12 ? 0 : Math.max(0, products / squares);
   // Each fitted level biases the correlation downward by (1 + 3 r) / n (Kendall 1954).
   const correlation = Math.min(CORRELATION_MAX, seen + (2 * (1 + 3 * seen)) / (to - from));
-  const readings = (length: number): number => Math.max(1, (length * (1 - correlation)) / (1 + correlation));
+  const effectiveSize = (length: number): number => Math.max(1, (length * (1 - correlation)) / (1 + correlation));
   const variance = Math.max(noise * noise, squares / Math.max(1, to - from - 2));
-  return Math.abs(after - before) / Math.sqrt(variance * (1 / readings(at - from) + 1 / readings(to - at)));
+  return Math.abs(after - before) / Math.sqrt(variance * (1 / effectiveSize(at - from) + 1 / effectiveSize(to - at)));
 }
 
 /** Returns the shifts in order. `series` must be variance-stabilized, so that its noise does not depend on its level. */
-export function stepsOf(series: readonly number[], { lengthMin, noiseMin }: StepRule): Step[] {
-  const noise = Math.max(noiseMin, roughness(series));
+export function findLevelShifts(series: readonly number[], { lengthMin, noiseMin }: LevelShiftOptions): ChangePoint[] {
+  const noise = Math.max(noiseMin, estimateNoise(series));
   const values = lengthMin > 1 ? clipped(series, 3 * noise) : series;
   const sums = new Float64Array(values.length + 1);
   for (let index = 0; index < values.length; index++) sums[index + 1] = sums[index]! + values[index]!;
   const cuts = proposedCuts(sums, noise, lengthMin);
-  const around = (at: number, index: number): Step => ({
+  const around = (at: number, index: number): ChangePoint => ({
     from: Math.max(cuts[index - 1] ?? 0, at - SIDE_MAX),
     at,
     to: Math.min(cuts[index + 1] ?? values.length, at + SIDE_MAX),

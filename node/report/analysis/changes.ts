@@ -4,11 +4,18 @@
 
 import { mean, median } from '../numbers.ts';
 import type { TimelineReport } from '../summary-types.ts';
-import { type ChangedRun, DIFFERENCE_MIN, type Figure, figuresOf, requestFigures, type Times } from './changes-figures.ts';
+import {
+  type ChangeDetectionInput,
+  DIFFERENCE_MIN,
+  requestSeriesOf,
+  type TimelineAxis,
+  type WatchedSeries,
+  watchedSeriesOf,
+} from './changes-figures.ts';
 import { eventMarkers, nearestMarker } from './changes-markers.ts';
 import type { RequestMedians } from './changes-requests.ts';
-import { type Step, stepsOf } from './changes-steps.ts';
-import type { Change, Marker } from './types.ts';
+import { type ChangePoint, findLevelShifts } from './changes-steps.ts';
+import type { LevelShift, Marker } from './types.ts';
 
 export { markersOf } from './changes-markers.ts';
 
@@ -22,7 +29,7 @@ const DRIFT_SIZE_MIN = Math.log(1.5);
 const BLUR_MS = 5000;
 
 /** The indexes refer to the values of the series. */
-interface Move {
+interface Shift {
   readonly at: number;
   readonly before: number;
   after: number;
@@ -36,7 +43,7 @@ interface Move {
  * Returns the signed size of a change. Rates are measured by their failing part and scores by their distance from the
  * best value, so 99 % to 90 % is tenfold.
  */
-function sizeOf({ unit, better, differenceMin }: Figure, before: number, after: number): number {
+function sizeOf({ unit, better, differenceMin }: WatchedSeries, before: number, after: number): number {
   const least = DIFFERENCE_MIN[unit];
   if (Math.abs(after - before) < (differenceMin ?? least)) return 0;
   const best = unit === 'mos' ? 5 : unit === 'percent' && better === 'more' ? 1 : null;
@@ -45,11 +52,11 @@ function sizeOf({ unit, better, differenceMin }: Figure, before: number, after: 
 }
 
 /** Applies a variance-stabilizing transformation: the square root for counts, the arcsine for rates, and the logarithm otherwise. */
-function stepsIn({ aspect, unit, isCount, points, values, drivers: [planned = []] }: Figure, stepS: number): Step[] {
+function levelShiftsIn({ aspect, unit, isCount, points, values, drivers: [planned = []] }: WatchedSeries, stepS: number): ChangePoint[] {
   if (aspect === 'throughput') {
     const usual = mean(points.map((point) => planned[point]!));
     const roots = values.map((value, index) => Math.sqrt((value * stepS * usual) / planned[points[index]!]!));
-    return stepsOf(roots, { lengthMin: 3, noiseMin: 0.25 }).map(({ from, at, to }) => {
+    return findLevelShifts(roots, { lengthMin: 3, noiseMin: 0.25 }).map(({ from, at, to }) => {
       // On a ramp, points further from the shift belong to a different load.
       const reach = new Set(points.slice(from, to).map((point) => planned[point])).size > 1 ? RAMP_POINTS : to - from;
       return { from: Math.max(from, at - reach), at, to: Math.min(to, at + reach) };
@@ -58,46 +65,46 @@ function stepsIn({ aspect, unit, isCount, points, values, drivers: [planned = []
   if (isCount) {
     // A single second of errors is an incident. The square root of a Poisson count has a standard deviation of 0.5.
     const roots = values.map((value) => Math.sqrt(value * stepS));
-    return stepsOf(roots, { lengthMin: 1, noiseMin: 0.5 });
+    return findLevelShifts(roots, { lengthMin: 1, noiseMin: 0.5 });
   }
   const least = DIFFERENCE_MIN[unit];
   const scaled = values.map((value) => (unit === 'percent' ? Math.asin(Math.sqrt(Math.min(1, value))) : Math.log(value + least)));
-  return stepsOf(scaled, { lengthMin: 3, noiseMin: 0.01 });
+  return findLevelShifts(scaled, { lengthMin: 3, noiseMin: 0.01 });
 }
 
 /** Returns true if the load changed in the same direction and at least half as much. */
-const followsPlan = ({ drivers, points }: Figure, { from, at, to }: Step, size: number): boolean =>
+const followsPlan = ({ drivers, points }: WatchedSeries, { from, at, to }: ChangePoint, size: number): boolean =>
   drivers.some((driver) => {
     const level = (first: number, end: number): number => median(points.slice(first, end).map((point) => driver[point]!));
     return Math.log(level(at, to) / level(from, at)) / size >= 0.5;
   });
 
-function movesOf(figure: Figure, stepS: number): Move[] {
-  const levelOf = figure.isCount || figure.unit === 'percent' ? mean : median;
-  const moves: Move[] = [];
-  for (const step of stepsIn(figure, stepS)) {
+function shiftsOf(series: WatchedSeries, stepS: number): Shift[] {
+  const levelOf = series.isCount || series.unit === 'percent' ? mean : median;
+  const shifts: Shift[] = [];
+  for (const step of levelShiftsIn(series, stepS)) {
     const { from, at, to } = step;
-    const before = levelOf(figure.values.slice(from, at));
-    const after = levelOf(figure.values.slice(at, to));
-    const size = sizeOf(figure, before, after);
-    if (Math.abs(size) < SIZE_MIN || followsPlan(figure, step, size)) continue;
-    const last = moves.findLast(({ back }) => back === undefined);
-    if (last === undefined || !maybeContinue(figure, last, at, size, after)) moves.push({ at, before, after, sequels: [] });
+    const before = levelOf(series.values.slice(from, at));
+    const after = levelOf(series.values.slice(at, to));
+    const size = sizeOf(series, before, after);
+    if (Math.abs(size) < SIZE_MIN || followsPlan(series, step, size)) continue;
+    const last = shifts.findLast(({ back }) => back === undefined);
+    if (last === undefined || !maybeContinue(series, last, at, size, after)) shifts.push({ at, before, after, sequels: [] });
   }
-  return moves;
+  return shifts;
 }
 
 /** Merges a shift into an earlier change if it continues or reverses that change. */
-function maybeContinue(figure: Figure, move: Move, at: number, size: number, after: number): boolean {
-  const whole = sizeOf(figure, move.before, move.after);
+function maybeContinue(series: WatchedSeries, shift: Shift, at: number, size: number, after: number): boolean {
+  const whole = sizeOf(series, shift.before, shift.after);
   const shareLeft =
-    figure.unit === 'percent' ? (after - move.before) / (move.after - move.before) : sizeOf(figure, move.before, after) / whole;
+    series.unit === 'percent' ? (after - shift.before) / (shift.after - shift.before) : sizeOf(series, shift.before, after) / whole;
   const isOnward = size * whole > 0;
   // A deterioration is reported even if the level was equally bad earlier, for example while caches were cold.
-  if (isOnward ? at - move.at > 3 : shareLeft < -0.5 || size > 0 === (figure.better === 'less')) return false;
-  move.sequels.push(at);
-  if (isOnward) move.after = after;
-  else if (shareLeft < 0.25) move.back = at;
+  if (isOnward ? at - shift.at > 3 : shareLeft < -0.5 || size > 0 === (series.better === 'less')) return false;
+  shift.sequels.push(at);
+  if (isOnward) shift.after = after;
+  else if (shareLeft < 0.25) shift.back = at;
   return true;
 }
 
@@ -105,8 +112,8 @@ function maybeContinue(figure: Figure, move: Move, at: number, size: number, aft
  * Detects a gradual change, such as a leak or a growing queue. It compares the worst tenth of the run with the first,
  * and dates the change from where the series left its initial level.
  */
-function driftOf(figure: Figure): Move[] {
-  const { values, better, isCount } = figure;
+function driftOf(series: WatchedSeries): Shift[] {
+  const { values, better, isCount } = series;
   const length = Math.max(10, Math.floor(values.length / 10));
   if (isCount || values.length < 3 * length) return [];
   const sign = better === 'less' ? 1 : -1;
@@ -119,28 +126,28 @@ function driftOf(figure: Figure): Move[] {
   const noise = 1.4826 * median(first.map((value) => Math.abs(value - before)));
   const at = values.findLastIndex((value, index) => index < end - length / 2 && sign * (value - before) <= 2 * noise) + 1;
   const isClear = sign * (after - before) > 6 * noise && end - at >= Math.max(20, length);
-  return isClear && sign * sizeOf(figure, before, after) >= DRIFT_SIZE_MIN ? [{ at, before, after, sequels: [], isGradual: true }] : [];
+  return isClear && sign * sizeOf(series, before, after) >= DRIFT_SIZE_MIN ? [{ at, before, after, sequels: [], isGradual: true }] : [];
 }
 
 interface Finding {
-  readonly change: Omit<Change, 'nearest'>;
+  readonly change: Omit<LevelShift, 'nearest'>;
   readonly weight: number;
   readonly momentsMs: readonly number[];
   readonly isGradual: boolean;
 }
 
-function findingsOf(figure: Figure, { atMs, stepMs }: Times): Finding[] {
-  const { aspect, what, unit, better, points } = figure;
+function findingsOf(series: WatchedSeries, { atMs, stepMs }: TimelineAxis): Finding[] {
+  const { aspect, what, unit, better, points } = series;
   if (points.length < POINTS_MIN) return [];
   const timeOf = (index: number): number => atMs[points[index]!]!;
-  const moves = movesOf(figure, stepMs / 1000);
-  return (moves.length > 0 ? moves : driftOf(figure)).map(({ at, before, after, sequels, back, isGradual = false }) => {
+  const shifts = shiftsOf(series, stepMs / 1000);
+  return (shifts.length > 0 ? shifts : driftOf(series)).map(({ at, before, after, sequels, back, isGradual = false }) => {
     const isWorse = after > before === (better === 'less');
     const until = back === undefined ? {} : { untilMs: timeOf(back) };
     return {
       change: { atMs: timeOf(at), aspect, what: isGradual ? `${what} (gradually)` : what, unit, before, after, isWorse, ...until },
       // Rejected requests are fast, so an incident is reported by what got worse instead of what improved.
-      weight: Math.abs(sizeOf(figure, before, after)) * (isWorse ? 1 : 0.25),
+      weight: Math.abs(sizeOf(series, before, after)) * (isWorse ? 1 : 0.25),
       momentsMs: [at, ...sequels].map(timeOf),
       isGradual,
     };
@@ -155,11 +162,11 @@ interface ChangesOptions {
 
 /** Returns the biggest change first. `markers` are events in addition to those of the summary. */
 export function changesOf(
-  summary: ChangedRun,
+  summary: ChangeDetectionInput,
   timeline: TimelineReport,
   markers: readonly Marker[],
   { requests, isLoadUnknown = false }: ChangesOptions = {},
-): Change[] {
+): LevelShift[] {
   const blurMs = Math.max(BLUR_MS, 2 * timeline.stepMs);
   const events = [...eventMarkers(summary.events), ...markers];
   const beginnings = [...eventMarkers(summary.events.filter(({ spans }) => spans?.[0]?.is !== 'end')), ...markers];
@@ -177,12 +184,12 @@ export function changesOf(
     return event?.kind === 'fault' && event.atMs === nearestTo(other)?.atMs;
   };
   const findings: Finding[] = [];
-  for (const figure of figuresOf(summary, timeline, isLoadUnknown)) findings.push(...findingsOf(figure, timeline));
-  const ofRequests = requests === undefined ? [] : requestFigures(summary, requests).flatMap((figure) => findingsOf(figure, requests));
+  for (const series of watchedSeriesOf(summary, timeline, isLoadUnknown)) findings.push(...findingsOf(series, timeline));
+  const ofRequests = requests === undefined ? [] : requestSeriesOf(summary, requests).flatMap((series) => findingsOf(series, requests));
   // A change in a whole group is not attributed to one of its requests.
   findings.push(...ofRequests.filter((finding) => !findings.some((other) => isSameIncident(finding, other))));
-  const told: Finding[] = [];
+  const reported: Finding[] = [];
   for (const finding of findings.sort((left, right) => right.weight - left.weight))
-    if (told.length < CHANGES_MAX && !told.some((other) => isSameIncident(finding, other))) told.push(finding);
-  return told.map((finding) => ({ ...finding.change, nearest: nearestTo(finding) }));
+    if (reported.length < CHANGES_MAX && !reported.some((other) => isSameIncident(finding, other))) reported.push(finding);
+  return reported.map((finding) => ({ ...finding.change, nearest: nearestTo(finding) }));
 }

@@ -7,9 +7,9 @@ import { meetingsOfRow, type ScoredMedia, SESSION_ROW, scoresOfRow } from '../se
 import type { GeneratorHealth, MetricUnit, Series, Window } from '../stats-types.ts';
 import type { Summary } from '../summary-types.ts';
 import { BYTES_PER_MB } from '../units.ts';
-import type { FailureRow, Failures, OutsideSeries, TaintedStretch } from './types.ts';
+import type { ExternalSeries, FailureRow, Failures, TaintedPeriod } from './types.ts';
 
-export interface Details {
+export interface WindowDetails {
   readonly errorsByNode: Map<string, { target: number; generator: number }>;
   /** One bit for each meeting in which the node or group had an error. */
   readonly hitByNode: Map<string, bigint>;
@@ -30,7 +30,7 @@ const HEALTH: readonly { name: string; unit: MetricUnit; read: (health: Generato
   { name: 'lateness p99', unit: 'ms', read: ({ latenessMsP99 }) => latenessMsP99 },
 ];
 
-export const createDetails = (): Details => ({
+export const createWindowDetails = (): WindowDetails => ({
   errorsByNode: new Map(),
   hitByNode: new Map(),
   hitByGroup: new Map(),
@@ -46,7 +46,7 @@ function addBits(byName: Map<string, bigint>, name: string, bits: bigint): void 
   if (bits !== 0n) byName.set(name, (byName.get(name) ?? 0n) | bits);
 }
 
-function addMeetings(details: Details, node: string, startMs: number, row: Series): void {
+function addMeetings(details: WindowDetails, node: string, startMs: number, row: Series): void {
   const { hit, poor } = meetingsOfRow(row);
   const { group = '' } = row.tags;
   addBits(details.hitByNode, node, hit);
@@ -61,7 +61,7 @@ function addMeetings(details: Details, node: string, startMs: number, row: Serie
   }
 }
 
-export function addDetails(details: Details, node: string, window: Window): void {
+export function addWindowDetails(details: WindowDetails, node: string, window: Window): void {
   const { errorsByNode, health } = details;
   for (const { side, count } of window.errors) {
     const errors = errorsByNode.get(node) ?? { target: 0, generator: 0 };
@@ -77,7 +77,7 @@ export function addDetails(details: Details, node: string, window: Window): void
 }
 
 /** Returns the sorted display names of the given nodes. */
-export function namesOf({ nodes }: Summary, ids: ReadonlySet<string>): string[] {
+export function nodeNamesOf({ nodes }: Summary, ids: ReadonlySet<string>): string[] {
   return nodes.flatMap(({ node, name }) => (ids.has(node) ? name : [])).sort();
 }
 
@@ -90,7 +90,7 @@ function ranked<T extends Omit<FailureRow, 'name'>>(parts: readonly T[], nameOf:
   return rows.sort((left, right) => right.target + right.generator - left.target - left.generator || (left.name < right.name ? -1 : 1));
 }
 
-export function failuresOf({ nodes, load }: Summary, { errors }: Aggregate, { errorsByNode }: Details): Failures {
+export function failuresOf({ nodes, load }: Summary, { errors }: Aggregate, { errorsByNode }: WindowDetails): Failures {
   const causes = [...errors.values()].map(({ cause, group, side, count }) => ({ cause, group, target: 0, generator: 0, [side]: count }));
   const places = [...errorsByNode].map(([id, counts]) => ({ ...counts, node: nodes.find(({ node }) => node === id) }));
   return {
@@ -102,7 +102,12 @@ export function failuresOf({ nodes, load }: Summary, { errors }: Aggregate, { er
 }
 
 /** `keys` are the points of the timeline. */
-export function generatorOf({ health }: Details, keys: readonly number[], stepS: number, atMs: readonly number[]): OutsideSeries[] {
+export function generatorSeriesOf(
+  { health }: WindowDetails,
+  keys: readonly number[],
+  stepS: number,
+  atMs: readonly number[],
+): ExternalSeries[] {
   const byPoint = Map.groupBy(health, ([second]) => Math.floor(second / stepS));
   return HEALTH.map(({ name, unit }, index) => {
     const values = keys.map((key) => byPoint.get(key)?.reduce((most, [, highest]) => Math.max(most, highest[index] ?? 0), 0) ?? null);
@@ -111,10 +116,14 @@ export function generatorOf({ health }: Details, keys: readonly number[], stepS:
 }
 
 /** Sorts the items and groups them into clusters in which neighbors are at most `apart` from each other. */
-export function rowsOf<T>(items: readonly T[], placeOf: (item: T) => number, apart: number): { from: number; to: number; items: T[] }[] {
+export function clustersOf<T>(
+  items: readonly T[],
+  positionOf: (item: T) => number,
+  apart: number,
+): { from: number; to: number; items: T[] }[] {
   const rows: { from: number; to: number; items: T[] }[] = [];
-  for (const item of items.toSorted((left, right) => placeOf(left) - placeOf(right))) {
-    const [place, last] = [placeOf(item), rows.at(-1)];
+  for (const item of items.toSorted((left, right) => positionOf(left) - positionOf(right))) {
+    const [place, last] = [positionOf(item), rows.at(-1)];
     if (last === undefined || place - last.to > apart) rows.push({ from: place, to: place, items: [item] });
     else {
       last.to = place;
@@ -124,14 +133,14 @@ export function rowsOf<T>(items: readonly T[], placeOf: (item: T) => number, apa
   return rows;
 }
 
-export function taintedOf(summary: Summary, { tainted, timeline }: Aggregate, t0SwarmMs: number): TaintedStretch[] {
+export function taintedPeriodsOf(summary: Summary, { tainted, timeline }: Aggregate, t0SwarmMs: number): TaintedPeriod[] {
   if (summary.run.durationMs === 0) return [];
   const sinceStart = tainted.filter(({ startMs }) => startMs + 1000 > t0SwarmMs);
-  return rowsOf(sinceStart, ({ startMs }) => Math.round(startMs - t0SwarmMs), 1500 * timeline.stepS).map(({ from, to, items }) => ({
+  return clustersOf(sinceStart, ({ startMs }) => Math.round(startMs - t0SwarmMs), 1500 * timeline.stepS).map(({ from, to, items }) => ({
     fromMs: from,
     toMs: to + 1000,
     windows: items.length,
-    nodes: namesOf(summary, new Set(items.map(({ node }) => node))),
+    nodes: nodeNamesOf(summary, new Set(items.map(({ node }) => node))),
     reasons: [...new Set(items.flatMap(({ reasons }) => reasons))].sort(),
   }));
 }

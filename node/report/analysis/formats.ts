@@ -3,14 +3,16 @@
 
 import { csvField } from '../../base/csv-field.ts';
 import { METRIC } from '../builtin-metrics.ts';
-import { encode, joinBytes, UNITS_PER_VALUE } from '../histogram.ts';
+import { encodeHistogram, joinBytes, UNITS_PER_VALUE } from '../histogram.ts';
 import { mergedTrend } from '../timeline-merged.ts';
-import { keysOf } from '../timeline-report.ts';
+import { timelineKeys } from '../timeline-report.ts';
 import type { AnalyzedRun } from './analyze.ts';
 import type { Analysis } from './types.ts';
 
-const FIGURES = ['perS', 'p50', 'p95', 'p99', 'max', 'share', 'level'] as const;
-type Columns = { readonly metric: string; readonly group: string } & Partial<Record<(typeof FIGURES)[number], readonly (number | null)[]>>;
+const STATISTICS = ['perS', 'p50', 'p95', 'p99', 'max', 'share', 'level'] as const;
+type Columns = { readonly metric: string; readonly group: string } & Partial<
+  Record<(typeof STATISTICS)[number], readonly (number | null)[]>
+>;
 
 /** Yields one row for each combination of point, metric and group that has a value. */
 export function* csvLines({ timeline, tainted }: Analysis): Generator<string> {
@@ -31,9 +33,9 @@ export function* csvLines({ timeline, tainted }: Analysis): Generator<string> {
   for (const [index, atMs] of timeline.atMs.entries()) {
     const isTainted = tainted.some(({ fromMs, toMs }) => fromMs < atMs + timeline.stepMs && toMs - 1000 >= atMs);
     for (const columns of all) {
-      const figures = FIGURES.map((name) => columns[name]?.[index] ?? '');
-      if (figures.every((figure) => figure === '')) continue;
-      yield [atMs / 1000, csvField(columns.metric), csvField(columns.group), ...figures, Number(isTainted)].join(',');
+      const values = STATISTICS.map((name) => columns[name]?.[index] ?? '');
+      if (values.every((value) => value === '')) continue;
+      yield [atMs / 1000, csvField(columns.metric), csvField(columns.group), ...values, Number(isTainted)].join(',');
     }
   }
 }
@@ -53,7 +55,7 @@ export function* hlogLines(
   deflate: (bytes: Uint8Array) => Uint8Array,
 ): Generator<string> {
   const { points, rollups, stepS } = aggregate.timeline;
-  const keys = keysOf(aggregate, t0SwarmMs, stretch);
+  const keys = timelineKeys(aggregate, t0SwarmMs, stretch);
   const [first = 0] = keys;
   const { startedWallMs } = summary.run;
   const startS = (startedWallMs === null ? 0 : (startedWallMs - t0SwarmMs) / 1000 + first * stepS).toFixed(3);
@@ -67,9 +69,9 @@ export function* hlogLines(
       const histogram = mergedTrend(points.get(key), [rollup]);
       if (histogram === null) continue;
       const tag = rollup.replace('\u001f', '/').replaceAll(/[\s,=%]/g, encodeURIComponent);
-      const figures = [(key - first) * stepS, stepS, histogram.maxUnits / UNITS_PER_VALUE].map((figure) => figure.toFixed(3));
+      const values = [(key - first) * stepS, stepS, histogram.maxUnits / UNITS_PER_VALUE].map((value) => value.toFixed(3));
       // Other tools do not support histogram layers.
-      yield [`Tag=${tag}`, ...figures, wrapped(deflate(encode({ ...histogram, layers: null })))].join(',');
+      yield [`Tag=${tag}`, ...values, wrapped(deflate(encodeHistogram({ ...histogram, layers: null })))].join(',');
     }
   }
 }

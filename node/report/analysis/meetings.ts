@@ -2,11 +2,11 @@
 // lowest score fell below the limit, so the worse of two meetings that were poor throughout ranks first. Windows do not
 // record which error affected a meeting (session-rows.ts), so the causes shown are those of its groups at that time.
 
-import { type MeetingBits, POOR_BELOW } from '../session-rows.ts';
+import { type MeetingBits, POOR_SCORE_BELOW } from '../session-rows.ts';
 import type { Summary, TimelineReport } from '../summary-types.ts';
-import { type Details, lowestKey, namesOf, rowsOf } from './details.ts';
-import { INTERVAL_MS } from './quality.ts';
-import type { MeetingRow, Meetings, PoorMedia } from './types.ts';
+import { clustersOf, lowestKey, nodeNamesOf, type WindowDetails } from './details.ts';
+import { SCORING_INTERVAL_MS } from './quality.ts';
+import type { MeetingAnalysis, MeetingRow, PoorMedia } from './types.ts';
 
 const WORST_MAX = 10;
 const SPANS_MAX = 20;
@@ -16,7 +16,7 @@ interface MeetingFacts {
   readonly timeline: TimelineReport;
   /** One entry for each point of the timeline. */
   readonly points: readonly (MeetingBits | undefined)[];
-  readonly details: Details;
+  readonly details: WindowDetails;
   readonly t0SwarmMs: number;
 }
 
@@ -26,13 +26,13 @@ function* meetingsIn(bits: bigint): Generator<number> {
 }
 
 const isIn = (meeting: number, bits = 0n): boolean => (bits & (1n << BigInt(meeting))) !== 0n;
-const whoOf = (meeting: number, byName: ReadonlyMap<string, bigint>): string[] =>
+const namesIn = (meeting: number, byName: ReadonlyMap<string, bigint>): string[] =>
   [...byName.keys()].filter((name) => isIn(meeting, byName.get(name))).sort();
 
 /** Marks `poor` at every point that a poor scoring interval covers, not only at its end. */
 function backdated({ points, timeline: { atMs } }: MeetingFacts): MeetingFacts['points'] {
   return points.map((point, index) => {
-    const untilMs = (atMs[index] ?? 0) + INTERVAL_MS;
+    const untilMs = (atMs[index] ?? 0) + SCORING_INTERVAL_MS;
     let poor = 0n;
     for (let later = index; (atMs[later] ?? Number.POSITIVE_INFINITY) <= untilMs; later++) poor |= points[later]?.poor ?? 0n;
     return point && { ...point, poor: poor & point.held };
@@ -42,7 +42,7 @@ function backdated({ points, timeline: { atMs } }: MeetingFacts): MeetingFacts['
 /** Returns the total duration and the periods. `items` are timeline points. */
 function timeOf(meeting: number, what: keyof MeetingBits, { points, timeline: { atMs, stepMs } }: MeetingFacts) {
   const indexes = [...points.keys()].filter((index) => isIn(meeting, points[index]?.[what]));
-  const rows = rowsOf(indexes, (index) => atMs[index] ?? 0, stepMs).slice(0, SPANS_MAX);
+  const rows = clustersOf(indexes, (index) => atMs[index] ?? 0, stepMs).slice(0, SPANS_MAX);
   return {
     sumMs: indexes.length * stepMs,
     spans: rows.map(({ from, to, items }) => ({ fromMs: Math.max(0, from), toMs: to + stepMs, items })),
@@ -61,8 +61,8 @@ function mediaOf(meeting: number, facts: MeetingFacts): PoorMedia {
   const { sumMs, spans } = timeOf(meeting, 'poor', facts);
   return {
     poorMs: sumMs,
-    groups: whoOf(meeting, details.poorByGroup),
-    nodes: namesOf(summary, new Set(whoOf(meeting, details.poorByNode))),
+    groups: namesIn(meeting, details.poorByGroup),
+    nodes: nodeNamesOf(summary, new Set(namesIn(meeting, details.poorByNode))),
     lowest: lowestOf(meeting, facts),
     spans: spans.map(({ fromMs, toMs }) => ({ fromMs, toMs })),
   };
@@ -70,7 +70,7 @@ function mediaOf(meeting: number, facts: MeetingFacts): PoorMedia {
 
 function rowOf(meeting: number, facts: MeetingFacts): MeetingRow {
   const { summary, timeline, details } = facts;
-  const groups = whoOf(meeting, details.hitByGroup);
+  const groups = namesIn(meeting, details.hitByGroup);
   const causes = (timeline.causes ?? []).filter(({ group }) => groups.includes(group));
   const troubled = timeOf(meeting, 'hit', facts);
   const media = mediaOf(meeting, facts);
@@ -79,10 +79,10 @@ function rowOf(meeting: number, facts: MeetingFacts): MeetingRow {
     heldMs: timeOf(meeting, 'held', facts).sumMs,
     troubledMs: troubled.sumMs,
     groups,
-    nodes: namesOf(summary, new Set(whoOf(meeting, details.hitByNode))),
+    nodes: nodeNamesOf(summary, new Set(namesIn(meeting, details.hitByNode))),
     troubles: troubled.spans.map(({ fromMs, toMs, items }) => {
-      const meanwhile = causes.filter(({ perS }) => items.some((index) => (perS[index] ?? 0) > 0));
-      return { fromMs, toMs, causes: [...new Set(meanwhile.map(({ cause }) => cause))] };
+      const concurrent = causes.filter(({ perS }) => items.some((index) => (perS[index] ?? 0) > 0));
+      return { fromMs, toMs, causes: [...new Set(concurrent.map(({ cause }) => cause))] };
     }),
     ...(media.poorMs > 0 && { media }),
   };
@@ -94,16 +94,16 @@ function pointsByMeeting(what: keyof MeetingBits, { points }: MeetingFacts): Map
   return counts;
 }
 
-export function meetingsOf(told: MeetingFacts): Meetings {
-  const facts = { ...told, points: backdated(told) };
+export function meetingsOf(recorded: MeetingFacts): MeetingAnalysis {
+  const facts = { ...recorded, points: backdated(recorded) };
   const hit = pointsByMeeting('hit', facts);
   const poor = pointsByMeeting('poor', facts);
-  const harms = new Map(hit);
+  const severities = new Map(hit);
   for (const [meeting, count] of poor) {
-    const depth = Math.max(0, ...lowestOf(meeting, facts).map(({ media, score }) => POOR_BELOW[media] - score));
-    harms.set(meeting, (hit.get(meeting) ?? 0) + count * (1 + depth));
+    const depth = Math.max(0, ...lowestOf(meeting, facts).map(({ media, score }) => POOR_SCORE_BELOW[media] - score));
+    severities.set(meeting, (hit.get(meeting) ?? 0) + count * (1 + depth));
   }
-  const worst = [...harms].sort(([left, leftHarm], [right, rightHarm]) => rightHarm - leftHarm || left - right).slice(0, WORST_MAX);
+  const worst = [...severities].sort(([left, leftHarm], [right, rightHarm]) => rightHarm - leftHarm || left - right).slice(0, WORST_MAX);
   return {
     held: [...meetingsIn(facts.points.reduce((all, point) => all | (point?.held ?? 0n), 0n))].length,
     troubled: hit.size,

@@ -7,9 +7,9 @@ import { type Aggregate, hasWindow } from '../aggregate.ts';
 import type { Window } from '../stats-types.ts';
 import type { IntegritySummary, Summary } from '../summary-types.ts';
 import { formatBytes, formatDuration, plural } from '../units.ts';
-import type { Missing } from './types.ts';
+import type { MissingData } from './types.ts';
 
-export interface Flaws {
+export interface DataProblems {
   /** Bytes that belong to no valid record. */
   damagedBytes: number;
   /** Numbers of unreadable windows, and of windows from another run. */
@@ -27,7 +27,7 @@ export interface Flaws {
 export const CLOCK_SLACK_MS = 2000;
 const SENTENCES_MAX = 200;
 
-export const createFlaws = (): Flaws => ({
+export const createDataProblems = (): DataProblems => ({
   damagedBytes: 0,
   unreadable: 0,
   foreign: 0,
@@ -36,10 +36,10 @@ export const createFlaws = (): Flaws => ({
   ends: new Map(),
 });
 
-export const hasClockFlaws = ({ untimely, leaps }: Flaws): boolean => untimely.size + leaps.size > 0;
+export const hasClockProblems = ({ untimely, leaps }: DataProblems): boolean => untimely.size + leaps.size > 0;
 
 /** Call this only for windows with load, because a node can still be using its own clock before the load. */
-export function noteTimes(flaws: Flaws, aggregate: Aggregate, node: string, { number, startMs, durationMs }: Window): void {
+export function recordWindowTimes(flaws: DataProblems, aggregate: Aggregate, node: string, { number, startMs, durationMs }: Window): void {
   const ends = flaws.ends.get(node) ?? new Map<number, number>();
   flaws.ends.set(node, ends);
   const atMs = ends.get(number - 1) ?? startMs;
@@ -49,32 +49,32 @@ export function noteTimes(flaws: Flaws, aggregate: Aggregate, node: string, { nu
   if (!hasWindow(aggregate, node, number + 1)) ends.set(number, startMs + durationMs);
 }
 
-export interface ReadRun {
+export interface RunForAnalysis {
   readonly summary: Summary;
   readonly aggregate: Aggregate;
-  readonly flaws: Flaws;
+  readonly flaws: DataProblems;
   /** Describes what is wrong with facts.json and what replaces it; null if the file is intact. */
   readonly factsFlaw: string | null;
   readonly t0SwarmMs: number;
 }
 
-const timeless = (text: string): Missing => ({ text, fromMs: null, toMs: null });
+const withoutTime = (text: string): MissingData => ({ text, fromMs: null, toMs: null });
 
 function gapOf(
-  { summary, aggregate, flaws, t0SwarmMs }: ReadRun,
+  { summary, aggregate, flaws, t0SwarmMs }: RunForAnalysis,
   { node, name, from, seconds, isPart }: IntegritySummary['gaps'][number],
-): Missing {
+): MissingData {
   const length = seconds === null ? 'from its last window on' : `for ${formatDuration(seconds * 1000)}`;
   const text = `${isPart ? 'some' : 'the'} measurements of ${name} are missing ${length}`;
-  const fold = aggregate.nodes.get(node);
-  if (fold === undefined || summary.run.durationMs === 0) return timeless(text);
-  const startMs = flaws.ends.get(node)?.get(from - 1) ?? fold.newestStartMs + (from - highestNumber(fold.numbers)) * 1000;
+  const totals = aggregate.nodes.get(node);
+  if (totals === undefined || summary.run.durationMs === 0) return withoutTime(text);
+  const startMs = flaws.ends.get(node)?.get(from - 1) ?? totals.newestStartMs + (from - highestNumber(totals.numbers)) * 1000;
   const fromMs = Math.round(startMs - t0SwarmMs);
   return { text, fromMs, toMs: seconds === null ? null : fromMs + seconds * 1000 };
 }
 
 /** Returns the problems with the stored files, which the summary does not report. */
-export function flawsOf({ summary, flaws, factsFlaw, t0SwarmMs }: ReadRun): Missing[] {
+export function describeDataProblems({ summary, flaws, factsFlaw, t0SwarmMs }: RunForAnalysis): MissingData[] {
   const nameOf = (node: string): string => summary.nodes.find((each) => each.node === node)?.name ?? node;
   const { damagedBytes, unreadable, foreign, untimely, leaps } = flaws;
   const texts = [
@@ -89,15 +89,15 @@ export function flawsOf({ summary, flaws, factsFlaw, t0SwarmMs }: ReadRun): Miss
           `the clock of ${nameOf(node)} was wrong for ${formatDuration(count * 1000)}: that data is in the totals, but not in the charts`,
       ),
   ];
-  const leapt = [...leaps].sort().map(([node, { atMs, byMs }]) => ({
+  const jumps = [...leaps].sort().map(([node, { atMs, byMs }]) => ({
     text: `the clock of ${nameOf(node)} jumped ${byMs > 0 ? 'ahead' : 'back'} by ${formatDuration(Math.abs(byMs))}`,
     fromMs: Math.round(atMs + Math.min(0, byMs) - t0SwarmMs),
     toMs: Math.round(atMs + Math.max(0, byMs) - t0SwarmMs),
   }));
-  return [...texts.filter((text) => text !== false).map(timeless), ...leapt];
+  return [...texts.filter((text) => text !== false).map(withoutTime), ...jumps];
 }
 
-export function missingOf(run: ReadRun): Missing[] {
+export function missingOf(run: RunForAnalysis): MissingData[] {
   const { integrity, artifacts, run: about } = run.summary;
   const texts = [
     about.madeAloneBy !== undefined && `these are only the measurements of ${about.madeAloneBy}`,
@@ -106,11 +106,11 @@ export function missingOf(run: ReadRun): Missing[] {
       `only ${plural(run.aggregate.tainted.length, 'tainted window')} are shown on the timeline`,
   ];
   const all = [
-    ...texts.filter((text) => text !== false).map(timeless),
-    ...flawsOf(run),
+    ...texts.filter((text) => text !== false).map(withoutTime),
+    ...describeDataProblems(run),
     ...integrity.gaps.map((gap) => gapOf(run, gap)),
-    ...(artifacts?.gaps ?? []).map(({ name, what, detail }) => timeless(`artifacts of ${name}, ${what}: ${detail}`)),
+    ...(artifacts?.gaps ?? []).map(({ name, what, detail }) => withoutTime(`artifacts of ${name}, ${what}: ${detail}`)),
   ];
   const moreCount = all.length - SENTENCES_MAX;
-  return moreCount > 0 ? [...all.slice(0, SENTENCES_MAX), timeless(`and ${plural(moreCount, 'more gap')}`)] : all;
+  return moreCount > 0 ? [...all.slice(0, SENTENCES_MAX), withoutTime(`and ${plural(moreCount, 'more gap')}`)] : all;
 }

@@ -5,12 +5,12 @@
 import { UNITS_PER_VALUE } from '../histogram.ts';
 import { sum } from '../numbers.ts';
 import type { MetricSummary } from '../summary-types.ts';
-import { type Point, rollupKey, type Timeline } from '../timeline.ts';
+import { rollupKey, type Timeline, type TimelinePoint } from '../timeline.ts';
 import { mergedRate, readTrend } from '../timeline-merged.ts';
-import type { OutsideSeries } from './types.ts';
+import type { ExternalSeries } from './types.ts';
 
 /** A score covers this much time before it was recorded. */
-export const INTERVAL_MS = 5000;
+export const SCORING_INTERVAL_MS = 5000;
 
 const MEDIA = /^([a-z0-9]+_rtp|webrtc|hls)_(lost|loss|unrepaired|frozen|freeze_|stall|jitter|rtt|bitrate|frame_|latency|gap)/;
 
@@ -19,7 +19,7 @@ type Measured = Pick<MetricSummary, 'metric' | 'kind' | 'unit'>;
 export const isMedia = ({ metric, unit }: Measured): boolean => unit === 'mos' || MEDIA.test(metric);
 
 /** Returns the mean of a trend, or the ratio of a rate. */
-function meanOver(points: readonly (Point | undefined)[], rollup: string): number | null {
+function meanOver(points: readonly (TimelinePoint | undefined)[], rollup: string): number | null {
   const trends = points.flatMap((point) => readTrend(point, [rollup], ({ count, sumUnits }) => ({ count, sumUnits })) ?? []);
   const rates = points.flatMap((point) => mergedRate(point, [rollup]) ?? []);
   const samples = sum([...trends.map(({ count }) => count), ...rates.map(({ total }) => total)]);
@@ -28,12 +28,12 @@ function meanOver(points: readonly (Point | undefined)[], rollup: string): numbe
 }
 
 /** Returns one series for each group of each media trend and rate. `keys` are the timeline points to show, in ascending order. */
-export function qualityOf(metrics: readonly Measured[], timeline: Timeline, keys: readonly number[], t0SwarmMs: number): OutsideSeries[] {
+export function qualityOf(metrics: readonly Measured[], timeline: Timeline, keys: readonly number[], t0SwarmMs: number): ExternalSeries[] {
   const stepMs = timeline.stepS * 1000;
-  const width = Math.ceil(INTERVAL_MS / stepMs);
-  const turns = [...Map.groupBy(keys, (key) => Math.floor((key - keys[0]!) / width)).values()];
-  const atMs = turns.map((turn) => Math.round((turn[0]! + turn.length / 2) * stepMs - t0SwarmMs));
-  const points = turns.map((turn) => turn.map((key) => timeline.points.get(key)));
+  const width = Math.ceil(SCORING_INTERVAL_MS / stepMs);
+  const intervals = [...Map.groupBy(keys, (key) => Math.floor((key - keys[0]!) / width)).values()];
+  const atMs = intervals.map((interval) => Math.round((interval[0]! + interval.length / 2) * stepMs - t0SwarmMs));
+  const points = intervals.map((interval) => interval.map((key) => timeline.points.get(key)));
   const shown = metrics.filter((one) => isMedia(one) && (one.kind === 'trend' || one.kind === 'rate'));
   return shown.flatMap(({ metric, kind, unit }) => {
     const prefix = rollupKey(metric, '');
@@ -43,7 +43,7 @@ export function qualityOf(metrics: readonly Measured[], timeline: Timeline, keys
       tags: { group: rollup.slice(prefix.length) },
       unit: kind === 'rate' ? 'percent' : unit,
       atMs,
-      values: points.map((turn) => meanOver(turn, rollup)),
+      values: points.map((interval) => meanOver(interval, rollup)),
     }));
   });
 }

@@ -5,7 +5,7 @@
 
 import { mean } from '../numbers.ts';
 
-export const METHOD =
+export const IMPACT_METHOD =
   'The normal range of a metric is its median before the fault, plus or minus at least five robust standard deviations, ' +
   'adjusted for the load. Three samples outside that range, or one far outside it, count as damage. ' +
   'The damage ends with the last such sample if 3 s of normal values follow.';
@@ -22,7 +22,7 @@ const GAP_MS_MAX = 35_000;
 /** The probability that none of this many expected events occurs is six in a million. */
 const SILENCE_EVENTS_MIN = 12;
 
-export interface Reading {
+export interface SignalSample {
   /** Swarm time at which the sample's timeline point begins. */
   readonly atMs: number;
   readonly value: number;
@@ -34,7 +34,7 @@ export interface Reading {
   readonly isThin?: boolean;
 }
 
-export interface BandRule {
+export interface NormalRangeRule {
   readonly worse: 'more' | 'less';
   /** The minimum width is the greater of `least` and the fraction `leastShare` of the usual value. */
   readonly least: number;
@@ -45,8 +45,8 @@ export interface BandRule {
   readonly isCount?: true;
 }
 
-export interface Band {
-  readonly rule: BandRule;
+export interface NormalRange {
+  readonly rule: NormalRangeRule;
   readonly usual: number;
   readonly width: number;
   readonly load: number;
@@ -55,7 +55,7 @@ export interface Band {
   readonly pause: number;
 }
 
-export interface Episode {
+export interface DamageEpisode {
   readonly fromMs: number;
   readonly toMs: number;
   readonly worst: number;
@@ -68,19 +68,19 @@ const ascending = (values: readonly number[]): number[] => values.toSorted((left
 const medianOf = (values: readonly number[]): number => ascending(values)[Math.floor(values.length / 2)] ?? 0;
 
 /** Returns the runs of consecutive zero samples. */
-function pausesOf(readings: readonly Reading[]): Reading[][] {
-  const pauses: Reading[][] = [];
-  for (const [at, reading] of readings.entries()) {
-    if (reading.value !== 0) continue;
-    if (readings[at - 1]?.value !== 0) pauses.push([]);
-    pauses.at(-1)?.push(reading);
+function pausesOf(samples: readonly SignalSample[]): SignalSample[][] {
+  const pauses: SignalSample[][] = [];
+  for (const [at, sample] of samples.entries()) {
+    if (sample.value !== 0) continue;
+    if (samples[at - 1]?.value !== 0) pauses.push([]);
+    pauses.at(-1)?.push(sample);
   }
   return pauses;
 }
 
 /** Returns null if there are too few samples. For failure counts, it assumes in that case that zero is normal. */
-export function bandOf(calm: readonly Reading[], rule: BandRule): Band | null {
-  const before = calm.slice(-BEFORE_MAX);
+export function normalRangeOf(baseline: readonly SignalSample[], rule: NormalRangeRule): NormalRange | null {
+  const before = baseline.slice(-BEFORE_MAX);
   if (before.length < BEFORE_MIN && !(rule.isCount && rule.worse === 'more')) return null;
   const values = ascending(before.map(({ value }) => value));
   const trimmed = values.length < 10 ? values : values.slice(1, -1);
@@ -89,57 +89,57 @@ export function bandOf(calm: readonly Reading[], rule: BandRule): Band | null {
   const usual = rule.isCount && median < DEVIATIONS ? mean(trimmed) : median;
   // A ramp is not noise. For a signal where less is worse, the spread is estimated from successive differences.
   const steps = before.slice(1).map(({ value }, at) => Math.abs(value - before[at]!.value) / Math.SQRT2);
-  const scatter = MAD_TO_SIGMA * medianOf(rule.worse === 'less' ? steps : values.map((value) => Math.abs(value - median)));
-  const load = medianOf(before.map((reading) => reading.load));
-  const sources = (before[0]?.sources ?? []).map((_, at) => medianOf(before.map((reading) => reading.sources?.[at] ?? 0)));
+  const spread = MAD_TO_SIGMA * medianOf(rule.worse === 'less' ? steps : values.map((value) => Math.abs(value - median)));
+  const load = medianOf(before.map((sample) => sample.load));
+  const sources = (before[0]?.sources ?? []).map((_, at) => medianOf(before.map((sample) => sample.sources?.[at] ?? 0)));
   const frame = { rule, usual, load, sources };
-  const seen = ascending(before.map((reading) => excessOf(frame, reading))).at(values.length < 10 ? -1 : -2) ?? 0;
+  const seen = ascending(before.map((sample) => excessOf(frame, sample))).at(values.length < 10 ? -1 : -2) ?? 0;
   const poisson = rule.isCount && values.some((value) => value > 0) ? 1 + 4 * Math.sqrt(usual) : 0;
-  const width = Math.max(DEVIATIONS * scatter, 1.5 * seen, poisson, rule.least, rule.leastShare * usual);
+  const width = Math.max(DEVIATIONS * spread, 1.5 * seen, poisson, rule.least, rule.leastShare * usual);
   return { ...frame, width, pause: Math.max(0, ...pausesOf(before).map(({ length }) => length)) };
 }
 
-type Frame = Omit<Band, 'width' | 'pause'>;
+type Frame = Omit<NormalRange, 'width' | 'pause'>;
 
 /** Returns the factor by which a sample's load scales the usual value. It only ever makes the range more lenient. */
-function factorOf({ rule, load, sources }: Frame, reading: Reading): number {
-  if (rule.worse === 'more') return load > 0 ? Math.max(1, reading.load / load) : 1;
-  return sources.reduce((factor, usual, at) => (usual > 0 ? factor * Math.min(1, (reading.sources?.[at] ?? 0) / usual) : factor), 1);
+function factorOf({ rule, load, sources }: Frame, sample: SignalSample): number {
+  if (rule.worse === 'more') return load > 0 ? Math.max(1, sample.load / load) : 1;
+  return sources.reduce((factor, usual, at) => (usual > 0 ? factor * Math.min(1, (sample.sources?.[at] ?? 0) / usual) : factor), 1);
 }
 
-function excessOf(frame: Frame, reading: Reading): number {
-  const factor = factorOf(frame, reading);
-  if (frame.rule.worse === 'less') return frame.usual * factor - reading.value;
+function excessOf(frame: Frame, sample: SignalSample): number {
+  const factor = factorOf(frame, sample);
+  if (frame.rule.worse === 'less') return frame.usual * factor - sample.value;
   // If nothing failed before, a higher load does not excuse a failure.
-  return frame.usual === 0 ? reading.value : reading.value / factor - frame.usual;
+  return frame.usual === 0 ? sample.value : sample.value / factor - frame.usual;
 }
 
 /** With few events, the normal range includes zero, so only the length of a gap can indicate damage. */
-function silentOf(band: Band, readings: readonly Reading[]): ReadonlySet<Reading> {
-  if (band.rule.worse !== 'less' || !band.rule.isCount) return new Set();
-  const pauses = pausesOf(readings).map((pause) => pause.filter((reading) => factorOf(band, reading) >= 0.5));
-  return new Set(pauses.filter(({ length }) => length > 2 * band.pause + 1 && length * band.usual >= SILENCE_EVENTS_MIN).flat());
+function silentOf(range: NormalRange, samples: readonly SignalSample[]): ReadonlySet<SignalSample> {
+  if (range.rule.worse !== 'less' || !range.rule.isCount) return new Set();
+  const pauses = pausesOf(samples).map((pause) => pause.filter((sample) => factorOf(range, sample) >= 0.5));
+  return new Set(pauses.filter(({ length }) => length > 2 * range.pause + 1 && length * range.usual >= SILENCE_EVENTS_MIN).flat());
 }
 
 /** Returns the episodes in time order. `samples` must be in time order. */
-export function episodesOf(band: Band, readings: readonly Reading[], stepMs: number): Episode[] {
-  const { rule, width } = band;
-  const silent = silentOf(band, readings);
-  const runs: Reading[][] = [];
+export function episodesOf(range: NormalRange, samples: readonly SignalSample[], stepMs: number): DamageEpisode[] {
+  const { rule, width } = range;
+  const silent = silentOf(range, samples);
+  const runs: SignalSample[][] = [];
   let inside = 0;
-  for (const reading of readings) {
-    if (excessOf(band, reading) <= width && !silent.has(reading)) {
+  for (const sample of samples) {
+    if (excessOf(range, sample) <= width && !silent.has(sample)) {
       inside += 1;
       continue;
     }
     const last = runs.at(-1)?.at(-1);
-    if (last === undefined || inside >= INSIDE_TO_END || reading.atMs - last.atMs > GAP_MS_MAX + stepMs) runs.push([]);
-    runs.at(-1)?.push(reading);
+    if (last === undefined || inside >= INSIDE_TO_END || sample.atMs - last.atMs > GAP_MS_MAX + stepMs) runs.push([]);
+    runs.at(-1)?.push(sample);
     inside = 0;
   }
   // A gap has at least two samples, and was already tested for significance.
-  const isFar = (reading: Reading): boolean =>
-    silent.has(reading) || (reading.isThin !== true && excessOf(band, reading) >= rule.far * width);
+  const isFar = (sample: SignalSample): boolean =>
+    silent.has(sample) || (sample.isThin !== true && excessOf(range, sample) >= rule.far * width);
   return runs
     .filter((run) => run.length >= OUTSIDE_MIN || run.some(isFar))
     .map((run) => ({
@@ -153,5 +153,5 @@ export function episodesOf(band: Band, readings: readonly Reading[], stepMs: num
     }));
 }
 
-export const worstOf = ({ worse }: BandRule, values: readonly number[]): number =>
+export const worstOf = ({ worse }: NormalRangeRule, values: readonly number[]): number =>
   worse === 'more' ? Math.max(...values) : Math.min(...values);

@@ -1,9 +1,9 @@
 // Attributes damage to a fault if it begins during the fault, soon after it, or soon after other damage from it. This
 // is correlation in time only; it cannot establish a cause.
 
-import { type Band, bandOf, type Episode, episodesOf, worstOf } from './band.ts';
-import type { Signal } from './signals.ts';
-import type { Departure } from './types.ts';
+import { type DamageEpisode, episodesOf, type NormalRange, normalRangeOf, worstOf } from './band.ts';
+import type { ImpactSignal } from './signals.ts';
+import type { Deviation } from './types.ts';
 
 /** Media quality is scored every five seconds, and endpoints that reconnect at the same time cause a second wave. */
 const LATE_MS = 10_000;
@@ -13,48 +13,49 @@ const FAILURES_LATE_MS = 35_000;
 export const WINDOW_MS = 1000;
 
 /** A span of swarm time. */
-export interface Span {
+export interface TimeSpan {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
 /** The span from injection to healing, and the period around it that is observed. */
-export interface Watch extends Span {
+export interface ObservationPeriod extends TimeSpan {
   readonly untilMs: number;
   /** The spans from earlier faults until their recovery. They are excluded from the normal range. */
-  readonly troubled: readonly Span[];
+  readonly earlierFaults: readonly TimeSpan[];
 }
 
-export interface Finding<S extends Signal> {
+export interface DamageFinding<S extends ImpactSignal> {
   readonly signal: S;
-  readonly band: Band;
+  readonly band: NormalRange;
   /** At least one episode. */
-  readonly episodes: readonly Episode[];
+  readonly episodes: readonly DamageEpisode[];
 }
 
 const isBefore = (atMs: number, stepMs: number, momentMs: number): boolean => atMs + stepMs + WINDOW_MS <= momentMs;
 
 /** Returns true if a timeline point can overlap a span. */
-export const touches = (atMs: number, stepMs: number, { fromMs, toMs }: Span): boolean => !isBefore(atMs, stepMs, fromMs) && atMs < toMs;
+export const overlapsSpan = (atMs: number, stepMs: number, { fromMs, toMs }: TimeSpan): boolean =>
+  !isBefore(atMs, stepMs, fromMs) && atMs < toMs;
 
-export const isCalm = (atMs: number, stepMs: number, { fromMs, troubled }: Watch): boolean =>
-  isBefore(atMs, stepMs, fromMs) && !troubled.some((span) => touches(atMs, stepMs, span));
+export const isBaselinePoint = (atMs: number, stepMs: number, { fromMs, earlierFaults }: ObservationPeriod): boolean =>
+  isBefore(atMs, stepMs, fromMs) && !earlierFaults.some((span) => overlapsSpan(atMs, stepMs, span));
 
 /** Returns true for a point between the start of this fault and the start of the next one. */
-export const isWatched = (atMs: number, stepMs: number, { fromMs, untilMs }: Watch): boolean =>
+export const isObserved = (atMs: number, stepMs: number, { fromMs, untilMs }: ObservationPeriod): boolean =>
   !isBefore(atMs, stepMs, fromMs) && isBefore(atMs, stepMs, untilMs);
 
 /** Sorts the findings by start time, and otherwise in the order of `signals`. */
-export function findingsOf<S extends Signal>(signals: readonly S[], watch: Watch): Finding<S>[] {
+export function findingsOf<S extends ImpactSignal>(signals: readonly S[], period: ObservationPeriod): DamageFinding<S>[] {
   const all = signals.flatMap((signal) => {
-    const { readings, rule, stepMs } = signal;
-    const calm = readings.filter(({ atMs }) => isCalm(atMs, stepMs, watch));
-    const band = bandOf(calm, rule);
-    const watched = readings.filter(({ atMs }) => isWatched(atMs, stepMs, watch));
-    return band === null ? [] : episodesOf(band, watched, stepMs).map((episode) => ({ signal, band, episode }));
+    const { samples, rule, stepMs } = signal;
+    const baseline = samples.filter(({ atMs }) => isBaselinePoint(atMs, stepMs, period));
+    const band = normalRangeOf(baseline, rule);
+    const observed = samples.filter(({ atMs }) => isObserved(atMs, stepMs, period));
+    return band === null ? [] : episodesOf(band, observed, stepMs).map((episode) => ({ signal, band, episode }));
   });
-  const findings = new Map<S, Finding<S>>();
-  let reachMs = watch.toMs;
+  const findings = new Map<S, DamageFinding<S>>();
+  let reachMs = period.toMs;
   for (const { signal, band, episode } of all.sort((left, right) => left.episode.fromMs - right.episode.fromMs)) {
     const isFailure = signal.rule.isCount && signal.rule.worse === 'more';
     if (episode.fromMs > reachMs + (isFailure ? FAILURES_LATE_MS : LATE_MS)) continue;
@@ -64,9 +65,9 @@ export function findingsOf<S extends Signal>(signals: readonly S[], watch: Watch
   return [...findings.values()];
 }
 
-export const endOfFinding = ({ episodes }: Finding<Signal>): number => episodes.at(-1)!.toMs;
+export const endOfFinding = ({ episodes }: DamageFinding<ImpactSignal>): number => episodes.at(-1)!.toMs;
 
-export function departureOf(finding: Finding<Signal>, { fromMs }: Span): Departure {
+export function deviationOf(finding: DamageFinding<ImpactSignal>, { fromMs }: TimeSpan): Deviation {
   const { signal, band, episodes } = finding;
   const { figure, unit, rule, stepMs } = signal;
   const per = rule.isCount ? stepMs / 1000 : 1;

@@ -2,32 +2,32 @@
 // happened in that time; the normal background rate is not subtracted.
 
 import { createHistogram, type Histogram, valueAtPercentile } from '../histogram.ts';
-import { joinMeetings, SESSION_ROW } from '../session-rows.ts';
+import { mergeMeetingBits, SESSION_ROW } from '../session-rows.ts';
 import { addTrendCell, rollupKey, type Timeline } from '../timeline.ts';
-import { countOfAll, errorKeys, type Moment } from './signals.ts';
+import { countOfAll, errorKeys, type LoadedPoint } from './signals.ts';
 import type { Impact, SessionImpact } from './types.ts';
 
 const MEETINGS_NAMED_MAX = 50;
 
-export interface Counted {
+export interface ImpactPeriod {
   readonly timeline: Timeline;
   readonly groups: readonly string[];
   /** The last point before the fault. */
-  readonly before: Moment | undefined;
-  readonly during: readonly Moment[];
+  readonly before: LoadedPoint | undefined;
+  readonly during: readonly LoadedPoint[];
   /** The points up to the end of the observation, so that a reconnect shortly after the last drop still counts. */
-  readonly watched: readonly Moment[];
+  readonly watched: readonly LoadedPoint[];
   readonly healedMs: number;
 }
 
-const sumOf = (moments: readonly Moment[], keys: readonly string[]): number =>
+const sumOf = (moments: readonly LoadedPoint[], keys: readonly string[]): number =>
   moments.reduce((sum, { point }) => sum + countOfAll(point, keys), 0);
 
-export const errorsOf = ({ timeline, groups, during }: Counted): number =>
+export const countErrors = ({ timeline, groups, during }: ImpactPeriod): number =>
   groups.reduce((sum, group) => sum + sumOf(during, errorKeys(timeline, group)), 0);
 
-export function sessionsOf(counted: Counted): { sessions: SessionImpact; reconnects: Histogram } {
-  const { timeline, groups, before, during, watched, healedMs } = counted;
+export function sessionImpactOf(period: ImpactPeriod): { sessions: SessionImpact; reconnects: Histogram } {
+  const { timeline, groups, before, during, watched, healedMs } = period;
   const keysOf = (row: string): string[] => groups.map((group) => rollupKey(row, group));
   const dropped = sumOf(during, keysOf(SESSION_ROW.dropped));
   const reconnects = createHistogram();
@@ -55,8 +55,8 @@ export function sessionsOf(counted: Counted): { sessions: SessionImpact; reconne
 const numbersOf = (bits: bigint): string[] => [...bits.toString(2)].reverse().flatMap((bit, at) => (bit === '1' ? String(at) : []));
 
 /** `hasFailures` means that errors or drops left their normal range. Otherwise, the errors in meetings are normal ones. */
-export function meetingsOf({ during }: Counted, hasFailures: boolean): Impact['meetings'] {
-  const { held, hit } = during.reduce((all, { point }) => joinMeetings(point.meetings, all), { held: 0n, hit: 0n, poor: 0n });
+export function meetingImpactOf({ during }: ImpactPeriod, hasFailures: boolean): Impact['meetings'] {
+  const { held, hit } = during.reduce((all, { point }) => mergeMeetingBits(point.meetings, all), { held: 0n, hit: 0n, poor: 0n });
   const felt = numbersOf(hasFailures ? hit : 0n);
   const spared = numbersOf(hasFailures ? held & ~hit : held);
   return {

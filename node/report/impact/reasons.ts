@@ -5,9 +5,9 @@
 import type { NodeId } from '../../core/messages.ts';
 import type { Outage } from '../outages.ts';
 import type { SummaryFacts } from '../summary-facts.ts';
-import { type Span, WINDOW_MS } from './departures.ts';
-import type { FaultsSummary, PlaySummary } from './types.ts';
-import { listOf, playName, searchText } from './words.ts';
+import { type TimeSpan, WINDOW_MS } from './departures.ts';
+import type { FaultsSummary, InjectionSummary } from './types.ts';
+import { formatNameList, injectionName, searchText } from './words.ts';
 
 export type FaultCode =
   | 'fault-stuck'
@@ -25,37 +25,38 @@ export type FaultCode =
 export type FaultReasons = Readonly<Record<FaultCode, string>>;
 
 /** Time from the loss of a node until others run its load: an election, a lease and the restart ramp, plus a margin. */
-const HANDED_ON_MS = 30_000;
+const TAKEOVER_MS = 30_000;
 
-export interface Loss extends Span {
+export interface PlannedNodeLoss extends TimeSpan {
   readonly node: NodeId;
   readonly text: string;
 }
 
 /** Returns the nodes that faults terminated, each with the period in which its load may be missing. */
-export const lossesOf = ({ plays = [] }: Pick<SummaryFacts, 'plays'>): Loss[] =>
+export const plannedLossesOf = ({ plays = [] }: Pick<SummaryFacts, 'plays'>): PlannedNodeLoss[] =>
   plays
     .filter(({ type }) => type === 'lose-node' || type === 'lose-coordinator')
-    .flatMap((play) =>
-      play.hosts.flatMap(({ node, name, appliedSwarmMs: fromMs }) =>
-        fromMs === null ? [] : [{ node, text: `${name} by ${playName(play)}`, fromMs, toMs: fromMs + HANDED_ON_MS }],
+    .flatMap((injection) =>
+      injection.hosts.flatMap(({ node, name, appliedSwarmMs: fromMs }) =>
+        fromMs === null ? [] : [{ node, text: `${name} by ${injectionName(injection)}`, fromMs, toMs: fromMs + TAKEOVER_MS }],
       ),
     );
 
 /** Attributes an outage to the latest fault that was active, or not yet recovered from, when the outage began. */
-export function attributed(outage: Outage, faults: FaultsSummary | null): Outage {
-  const play = faults?.plays.findLast(({ atMs, forMs, impact }) => {
+export function attributeOutage(outage: Outage, faults: FaultsSummary | null): Outage {
+  const injection = faults?.plays.findLast(({ atMs, forMs, impact }) => {
     if (atMs === null || impact === null) return false;
     const lastedMs = Math.max(forMs, (impact.firstEffectMs ?? 0) + impact.damageMs);
     return outage.fromMs >= atMs - faults.stepMs - WINDOW_MS && outage.fromMs <= atMs + lastedMs;
   });
-  return play === undefined ? outage : { ...outage, fault: playName(play) };
+  return injection === undefined ? outage : { ...outage, fault: injectionName(injection) };
 }
 
-const isPromised = ({ isByHand, round }: PlaySummary): boolean => !isByHand && (round ?? 1) === 1;
-const told = (parts: readonly string[], sentence: (list: string) => string): string => (parts.length === 0 ? '' : sentence(listOf(parts)));
+const isRequired = ({ isByHand, round }: InjectionSummary): boolean => !isByHand && (round ?? 1) === 1;
+const sentenceFor = (parts: readonly string[], sentence: (list: string) => string): string =>
+  parts.length === 0 ? '' : sentence(formatNameList(parts));
 
-function whyNotApplied({ atMs, skipped, hosts }: PlaySummary): string {
+function whyNotApplied({ atMs, skipped, hosts }: InjectionSummary): string {
   if (atMs === null) return 'the run ended before it was due';
   const refusing = hosts.find(({ why }) => why !== '');
   return skipped?.why ?? (refusing === undefined ? 'no host confirmed it' : `${refusing.name}: ${refusing.why}`);
@@ -66,41 +67,48 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
   if (faults === null && !facts.nodes.some(({ isScout }) => isScout)) return undefined;
   const { plays = [], searches = [] } = faults ?? {};
   const scouts = facts.nodes.filter(({ isScout }) => isScout);
-  const hostsIn = (among: readonly PlaySummary[], is: (host: PlaySummary['hosts'][number]) => boolean): string[] =>
-    among.flatMap((play) => play.hosts.filter(is).map(({ name }) => `${playName(play)} on ${name}`));
-  const withWhy = (play: PlaySummary): string => `${playName(play)} (${play.impact === null ? whyNotApplied(play) : play.settled?.why})`;
+  const hostsIn = (among: readonly InjectionSummary[], is: (host: InjectionSummary['hosts'][number]) => boolean): string[] =>
+    among.flatMap((injection) => injection.hosts.filter(is).map(({ name }) => `${injectionName(injection)} on ${name}`));
+  const withWhy = (injection: InjectionSummary): string =>
+    `${injectionName(injection)} (${injection.impact === null ? whyNotApplied(injection) : injection.settled?.why})`;
 
-  const promised = plays.filter(isPromised);
-  const notBack = promised.filter(({ impact, settled }) => impact !== null && settled?.isSteady === false);
-  const unsteady = promised.filter(({ skipped }) => skipped?.cause === 'unsteady');
+  const required = plays.filter(isRequired);
+  const notBack = required.filter(({ impact, settled }) => impact !== null && settled?.isSteady === false);
+  const unsteady = required.filter(({ skipped }) => skipped?.cause === 'unsteady');
   // A run that ended early has already failed, and may not have reached its faults.
-  const missed = promised.filter((play) => play.impact === null && !unsteady.includes(play) && facts.end === 'completed');
-  const others = plays.filter((play) => !missed.includes(play));
-  const lasting = plays.filter((play) => play.impact?.outcome === 'not-recovered' && !notBack.includes(play));
+  const missed = required.filter((injection) => injection.impact === null && !unsteady.includes(injection) && facts.end === 'completed');
+  const others = plays.filter((injection) => !missed.includes(injection));
+  const lasting = plays.filter((injection) => injection.impact?.outcome === 'not-recovered' && !notBack.includes(injection));
   const stuck = hostsIn(plays, ({ state }) => state === 'stuck');
   const refused = hostsIn(others, ({ state }) => state === 'refused');
   // Only scouts count, because a fault on a load node ends with that node.
   const isSilent = (state: string): boolean => state === 'unconfirmed' || state === 'applied' || state === 'cued';
   const unconfirmed = hostsIn(plays, ({ name, state }) => isSilent(state) && scouts.some((scout) => scout.name === name));
   const lost = scouts.filter(({ state }) => state === 'lost').map(({ name }) => name);
-  const losses = lossesOf(facts).map(({ text }) => text);
+  const losses = plannedLossesOf(facts).map(({ text }) => text);
   return {
-    'fault-stuck': told(stuck, (list) => `${list} could not be healed and may still affect the target`),
-    'steady-not-back': told(notBack.map(withWhy), (list) => `the target did not return to its steady state after ${list}`),
-    'not-steady': told(unsteady.map(withWhy), (list) => `fault skipped because the target was not in its steady state beforehand: ${list}`),
-    'fault-not-applied': told(missed.map(withWhy), (list) => `scheduled fault not applied: ${list}`),
-    'fault-unconfirmed': told(
+    'fault-stuck': sentenceFor(stuck, (list) => `${list} could not be healed and may still affect the target`),
+    'steady-not-back': sentenceFor(notBack.map(withWhy), (list) => `the target did not return to its steady state after ${list}`),
+    'not-steady': sentenceFor(
+      unsteady.map(withWhy),
+      (list) => `fault skipped because the target was not in its steady state beforehand: ${list}`,
+    ),
+    'fault-not-applied': sentenceFor(missed.map(withWhy), (list) => `scheduled fault not applied: ${list}`),
+    'fault-unconfirmed': sentenceFor(
       unconfirmed,
       (list) => `healing of ${list} was not confirmed; the host's watchdog heals it, and \`quilt-swarm heal\` on that host makes sure`,
     ),
-    'fault-refused': told(refused, (list) => `fault refused: ${list}`),
-    'fault-not-recovered': told(lasting.map(playName), (list) => `by the end of the load, the target had not fully recovered from ${list}`),
+    'fault-refused': sentenceFor(refused, (list) => `fault refused: ${list}`),
+    'fault-not-recovered': sentenceFor(
+      lasting.map(injectionName),
+      (list) => `by the end of the load, the target had not fully recovered from ${list}`,
+    ),
     'fault-search': searches.map(searchText).join('; '),
-    'lost-on-purpose': told(
+    'lost-on-purpose': sentenceFor(
       losses,
       (list) => `planned node loss (${list}): the load that was missing until the takeover does not affect the verdict`,
     ),
-    'scouts-lost': told(
+    'scouts-lost': sentenceFor(
       lost,
       (list) => `scouts were lost, perhaps with their hosts: ${list}; run \`quilt-swarm heal\` there to remove any remaining faults`,
     ),

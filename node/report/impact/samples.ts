@@ -1,35 +1,35 @@
 // Provides the samples for thresholds on fault metrics. A duration that never ended has no value and exceeds every limit.
 
-import type { Selected } from '../aggregate-read.ts';
+import type { SelectedValues } from '../aggregate-read.ts';
 import { FAULT_METRIC } from '../fault-metrics.ts';
-import { createHistogram, merge, record } from '../histogram.ts';
+import { createHistogram, mergeHistograms, recordInHistogram } from '../histogram.ts';
 import { matchesTags } from '../series.ts';
 import type { MetricSelector } from '../threshold-syntax.ts';
-import type { Measured } from './measure.ts';
+import type { MeasuredInjection } from './measure.ts';
 import type { Impact } from './types.ts';
 
-export type FaultSamples = Selected | { readonly kind: 'unknown' | 'endless'; readonly why: string };
+export type FaultSamples = SelectedValues | { readonly kind: 'unknown' | 'endless'; readonly why: string };
 
 function timesOf(impacts: readonly Impact[], field: 'recoveryMs' | 'damageMs'): FaultSamples {
   if (impacts.some(({ outcome }) => outcome === 'not-recovered')) return { kind: 'endless', why: 'never recovered' };
   if (impacts.some(({ outcome }) => outcome === 'unknown')) return { kind: 'unknown', why: 'too little load to measure' };
   const histogram = createHistogram();
-  for (const impact of impacts) record(histogram, impact[field] ?? 0);
+  for (const impact of impacts) recordInHistogram(histogram, impact[field] ?? 0);
   return { kind: 'trend', histogram };
 }
 
 /** Without any drop, the reconnect time is zero. */
-function reconnectsOf(chosen: readonly Measured[]): FaultSamples {
+function reconnectsOf(chosen: readonly MeasuredInjection[]): FaultSamples {
   if (chosen.some(({ impact: { sessions } }) => sessions.dropped > 0 && sessions.reconnected === 0))
     return { kind: 'endless', why: 'no endpoint reconnected' };
   const histogram = createHistogram();
-  for (const { reconnects } of chosen) merge(histogram, reconnects);
-  if (histogram.count === 0) record(histogram, 0);
+  for (const { reconnects } of chosen) mergeHistograms(histogram, reconnects);
+  if (histogram.count === 0) recordInHistogram(histogram, 0);
   return { kind: 'trend', histogram };
 }
 
 /** `measured` is undefined until the run has ended. */
-export function faultSamples(measured: readonly Measured[] | undefined, { metric, tags }: MetricSelector): FaultSamples {
+export function faultSamples(measured: readonly MeasuredInjection[] | undefined, { metric, tags }: MetricSelector): FaultSamples {
   if (measured === undefined) return { kind: 'unknown', why: 'known at the end' };
   const chosen = measured.filter(({ play }) => matchesTags({ fault: play.name }, tags));
   if (chosen.length === 0) return { kind: 'unknown', why: 'never applied' };

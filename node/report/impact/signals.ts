@@ -2,46 +2,46 @@
 // each group these are drops, errors, latencies, throughput and media quality; for each region, the data that traces.ts
 // keeps. Metrics are classified by their declaration and name, so a new endpoint type needs no change here.
 
-import { CUT } from '../../base/network-cause.ts';
+import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import type { Aggregate } from '../aggregate.ts';
 import { METRIC } from '../builtin-metrics.ts';
 import { UNITS_PER_VALUE, valueAtPercentile } from '../histogram.ts';
-import { doubtfulPoints } from '../outages.ts';
+import { overloadedPoints } from '../outages.ts';
 import { latencyMetrics } from '../places.ts';
 import { SESSION_ROW } from '../session-rows.ts';
 import type { MetricDeclaration, MetricUnit } from '../stats-types.ts';
 import type { SummaryFacts } from '../summary-facts.ts';
-import { type Point, rollupKey, type Timeline } from '../timeline.ts';
+import { rollupKey, type Timeline, type TimelinePoint } from '../timeline.ts';
 import { mergedRate, mergedTrend } from '../timeline-merged.ts';
-import type { BandRule, Reading } from './band.ts';
+import type { NormalRangeRule, SignalSample } from './band.ts';
 import { CUTS, regionScope } from './traces.ts';
-import type { Damage } from './types.ts';
+import type { EndpointDeviation } from './types.ts';
 
-export interface Signal {
+export interface ImpactSignal {
   readonly figure: string;
   readonly unit: MetricUnit;
-  readonly rule: BandRule;
+  readonly rule: NormalRangeRule;
   readonly stepMs: number;
-  readonly readings: readonly Reading[];
+  readonly samples: readonly SignalSample[];
 }
 
-export interface CallerSignal extends Signal {
+export interface EndpointSignal extends ImpactSignal {
   /** The name of a group or a region. */
   readonly of: string;
-  readonly kind: Damage['kind'];
+  readonly kind: EndpointDeviation['kind'];
 }
 
 /** A point of the timeline under load. */
-export interface Moment {
+export interface LoadedPoint {
   readonly atMs: number;
-  readonly point: Point;
+  readonly point: TimelinePoint;
   readonly load: number;
   /** The generator was overloaded at this point, so it may have caused any slowness itself. */
-  readonly isDoubtful: boolean;
+  readonly isOverloaded: boolean;
 }
 
 const NEVER = Number.POSITIVE_INFINITY;
-export const RULES = {
+export const NORMAL_RANGE_RULES = {
   /** If there were no drops before, a single one is damage. */
   drops: { worse: 'more', least: 0.3, leastShare: 0.5, far: 3, isCount: true },
   waiting: { worse: 'more', least: 0.1, leastShare: 1, far: NEVER },
@@ -52,51 +52,52 @@ export const RULES = {
   throughput: { worse: 'less', least: 0, leastShare: 0.3, far: NEVER, isCount: true },
   score: { worse: 'less', least: 0.3, leastShare: 0, far: 3 },
   loss: { worse: 'more', least: 0.01, leastShare: 0.5, far: 4 },
-} as const satisfies Record<string, BandRule>;
+} as const satisfies Record<string, NormalRangeRule>;
 
 const SAMPLES_ENOUGH = 5;
 const LOSS = /_(lost|frozen|stalled)$/;
 /** Requests that continue throughout a session. Connections and calls stop being made when the ramp-up ends. */
-const ANSWERS = /^(http|hls)_req_duration$/;
+const RESPONSES = /^(http|hls)_req_duration$/;
 const RECEIVED = /_(packets|msgs)_received$/;
 
 /** Returns the sum of a counter, or the sample count of any other metric. */
-export function countAt({ cells }: Point, key: string): number {
+export function countAt({ cells }: TimelinePoint, key: string): number {
   const cell = cells.get(key);
   if (cell === undefined) return 0;
   if (cell.kind === 'trend') return cell.open?.count ?? cell.packed.reduce((count, { extremes }) => count + extremes.count, 0);
   return cell.kind === 'counter' ? cell.sum : cell.total;
 }
 
-export const countOfAll = (point: Point, keys: readonly string[]): number => keys.reduce((sum, key) => sum + countAt(point, key), 0);
+export const countOfAll = (point: TimelinePoint, keys: readonly string[]): number =>
+  keys.reduce((sum, key) => sum + countAt(point, key), 0);
 
 export const errorKeys = ({ causes }: Timeline, group: string): string[] =>
   [...causes].filter((key) => key.startsWith(`\u001ftarget\u001f${group}\u001f`));
 
 /** Returns the points in time order. */
-export function momentsOf(aggregate: Aggregate, fromMs: number, toMs: number): Moment[] {
+export function loadedPointsOf(aggregate: Aggregate, fromMs: number, toMs: number): LoadedPoint[] {
   const stepMs = aggregate.timeline.stepS * 1000;
-  const doubtful = doubtfulPoints(aggregate);
+  const doubtful = overloadedPoints(aggregate);
   return [...aggregate.timeline.points]
     .filter(([key]) => key * stepMs >= fromMs && (key + 1) * stepMs <= toMs)
     .sort(([left], [right]) => left - right)
     .map(([key, point]) => {
       const ownedMs = [...point.load.values()].reduce((sum, load) => sum + load.ownedMs, 0);
-      return { atMs: key * stepMs, point, load: ownedMs / stepMs, isDoubtful: doubtful.has(key) };
+      return { atMs: key * stepMs, point, load: ownedMs / stepMs, isOverloaded: doubtful.has(key) };
     });
 }
 
-type Read = (point: Point) => Omit<Reading, 'atMs' | 'load'> | null;
-type Source = Omit<CallerSignal, 'of' | 'stepMs' | 'readings'> & { readonly read: Read };
+type Read = (point: TimelinePoint) => Omit<SignalSample, 'atMs' | 'load'> | null;
+type Source = Omit<EndpointSignal, 'of' | 'stepMs' | 'samples'> & { readonly read: Read };
 
-function signalsOf(of: string, sources: readonly Source[], moments: readonly Moment[], { stepS }: Timeline): CallerSignal[] {
+function signalsOf(of: string, sources: readonly Source[], moments: readonly LoadedPoint[], { stepS }: Timeline): EndpointSignal[] {
   return sources.map(({ read, ...source }) => {
     const isOfTiming = source.kind === 'latency' || source.kind === 'media';
-    const readings = moments.flatMap(({ atMs, point, load, isDoubtful }) => {
+    const samples = moments.flatMap(({ atMs, point, load, isOverloaded }) => {
       const found = read(point);
-      return found === null ? [] : [{ ...found, atMs, load, isThin: found.isThin === true || (isDoubtful && isOfTiming) }];
+      return found === null ? [] : [{ ...found, atMs, load, isThin: found.isThin === true || (isOverloaded && isOfTiming) }];
     });
-    return { ...source, of, stepMs: stepS * 1000, readings };
+    return { ...source, of, stepMs: stepS * 1000, samples };
   });
 }
 
@@ -122,8 +123,14 @@ function failureSources(scope: string, errors: readonly string[], signs: readonl
     return value + countOfAll(point, signs) === 0 ? null : { value };
   };
   return [
-    { kind: 'sessions', figure: 'drops/s', unit: 'count', rule: RULES.drops, read: (point) => ({ value: countAt(point, dropped) }) },
-    { kind: 'errors', figure: 'errors/s', unit: 'count', rule: RULES.errors, read: readErrors },
+    {
+      kind: 'sessions',
+      figure: 'drops/s',
+      unit: 'count',
+      rule: NORMAL_RANGE_RULES.drops,
+      read: (point) => ({ value: countAt(point, dropped) }),
+    },
+    { kind: 'errors', figure: 'errors/s', unit: 'count', rule: NORMAL_RANGE_RULES.errors, read: readErrors },
   ];
 }
 
@@ -134,7 +141,7 @@ function failureSources(scope: string, errors: readonly string[], signs: readonl
 function cutSource(scope: string, cuts: readonly string[]): Source {
   const dropped = rollupKey(SESSION_ROW.dropped, scope);
   const read: Read = (point) => ({ value: Math.max(0, countOfAll(point, cuts) - countAt(point, dropped)) });
-  return { kind: 'errors', figure: 'cuts/s', unit: 'count', rule: RULES.drops, read };
+  return { kind: 'errors', figure: 'cuts/s', unit: 'count', rule: NORMAL_RANGE_RULES.drops, read };
 }
 
 /** Returns the latency, score and loss metrics, sorted by name and without duplicates. */
@@ -143,10 +150,10 @@ function qualitiesOf({ types }: SummaryFacts): (MetricDeclaration & { readonly i
   const declared = new Map(types.flatMap(({ metrics }) => metrics.map((each) => [each.name, each] as const)));
   return [...declared.keys()].sort().flatMap((name): ReturnType<typeof qualitiesOf> => {
     const metric = declared.get(name)!;
-    if (metric.kind === 'rate') return LOSS.test(name) ? [{ ...metric, is: { kind: 'media', rule: RULES.loss } }] : [];
-    if (metric.unit === 'mos') return [{ ...metric, is: { kind: 'media', rule: RULES.score } }];
+    if (metric.kind === 'rate') return LOSS.test(name) ? [{ ...metric, is: { kind: 'media', rule: NORMAL_RANGE_RULES.loss } }] : [];
+    if (metric.unit === 'mos') return [{ ...metric, is: { kind: 'media', rule: NORMAL_RANGE_RULES.score } }];
     const isLatency = metric.kind === 'trend' && (metric.requests !== undefined || main.has(name) || name.endsWith('_rtt'));
-    return isLatency ? [{ ...metric, is: { kind: 'latency', rule: RULES.latency } }] : [];
+    return isLatency ? [{ ...metric, is: { kind: 'latency', rule: NORMAL_RANGE_RULES.latency } }] : [];
   });
 }
 
@@ -154,26 +161,32 @@ const metricsOf = ({ rollups }: Timeline, group: string): string[] =>
   [...rollups].flatMap((key) => (key.endsWith(`\u001f${group}`) ? key.slice(0, -group.length - 1) : [])).sort();
 
 /** Returns the keys of the cells that have data when the target has responded to a group. */
-export function signsOfLife(timeline: Timeline, facts: SummaryFacts, group: string): string[] {
+export function activityKeysOf(timeline: Timeline, facts: SummaryFacts, group: string): string[] {
   const latencies = qualitiesOf(facts).flatMap(({ name, is }) => (is.kind === 'latency' ? name : []));
   const own = metricsOf(timeline, group).filter((name) => latencies.includes(name) || RECEIVED.test(name));
   return [...own, METRIC.joinDuration, SESSION_ROW.up].map((name) => rollupKey(name, group));
 }
 
 function throughputSources({ timeline, groups }: Aggregate, group: string): Source[] {
-  const counted = metricsOf(timeline, group).filter((name) => ANSWERS.test(name) || RECEIVED.test(name));
+  const counted = metricsOf(timeline, group).filter((name) => RESPONSES.test(name) || RECEIVED.test(name));
   return counted.map((name) => {
     // Received data can come from any group.
-    const senders = ANSWERS.test(name) ? [group] : [group, ...[...groups.keys()].sort()];
+    const senders = RESPONSES.test(name) ? [group] : [group, ...[...groups.keys()].sort()];
     const read: Read = (point) => {
       const sources = senders.map((sender) => point.load.get(sender)?.activeMs ?? 0);
       return sources[0] === 0 ? null : { value: countAt(point, rollupKey(name, group)), sources };
     };
-    return { kind: 'throughput', figure: `${name.replace('_req_duration', ' answers')}/s`, unit: 'count', rule: RULES.throughput, read };
+    return {
+      kind: 'throughput',
+      figure: `${name.replace('_req_duration', ' answers')}/s`,
+      unit: 'count',
+      rule: NORMAL_RANGE_RULES.throughput,
+      read,
+    };
   });
 }
 
-export function groupSignals(aggregate: Aggregate, facts: SummaryFacts, moments: readonly Moment[], group: string): CallerSignal[] {
+export function groupSignals(aggregate: Aggregate, facts: SummaryFacts, moments: readonly LoadedPoint[], group: string): EndpointSignal[] {
   const { timeline } = aggregate;
   const qualities = qualitiesOf(facts).flatMap(({ name, kind, unit, is }): Source[] => {
     const key = rollupKey(name, group);
@@ -185,18 +198,23 @@ export function groupSignals(aggregate: Aggregate, facts: SummaryFacts, moments:
   });
   const waiting: Read = (point) => ({ value: Math.round(countAt(point, rollupKey(SESSION_ROW.out, group)) / (timeline.stepS * 1000)) });
   const errors = errorKeys(timeline, group);
-  const cuts = errors.filter((key) => key.endsWith(`\u001f${CUT.cause}`));
+  const cuts = errors.filter((key) => key.endsWith(`\u001f${CONNECTION_CUT.cause}`));
   const sources: Source[] = [
-    ...failureSources(group, errors, signsOfLife(timeline, facts, group)),
+    ...failureSources(group, errors, activityKeysOf(timeline, facts, group)),
     cutSource(group, cuts),
-    { kind: 'sessions', figure: 'waiting to be back', unit: 'count', rule: RULES.waiting, read: waiting },
+    { kind: 'sessions', figure: 'waiting to be back', unit: 'count', rule: NORMAL_RANGE_RULES.waiting, read: waiting },
     ...qualities,
     ...throughputSources(aggregate, group),
   ];
   return signalsOf(group, sources, moments, timeline);
 }
 
-export function regionSignals({ timeline }: Aggregate, facts: SummaryFacts, moments: readonly Moment[], region: string): CallerSignal[] {
+export function regionSignals(
+  { timeline }: Aggregate,
+  facts: SummaryFacts,
+  moments: readonly LoadedPoint[],
+  region: string,
+): EndpointSignal[] {
   const scope = regionScope(region);
   const qualities = qualitiesOf(facts).flatMap(({ name, kind, unit, is }): Source[] => {
     const key = rollupKey(name, scope);
@@ -204,9 +222,9 @@ export function regionSignals({ timeline }: Aggregate, facts: SummaryFacts, mome
   });
   const active = rollupKey(METRIC.active, scope);
   // A region that receives no responses has no latency samples, so its throughput is watched too.
-  const answered = qualitiesOf(facts).flatMap(({ name }) => (ANSWERS.test(name) ? rollupKey(name, scope) : []));
-  const read: Read = (point) => ({ value: countOfAll(point, answered), sources: [countAt(point, active)] });
-  const answers: Source = { kind: 'throughput', figure: 'answers/s', unit: 'count', rule: RULES.throughput, read };
+  const responseKeys = qualitiesOf(facts).flatMap(({ name }) => (RESPONSES.test(name) ? rollupKey(name, scope) : []));
+  const read: Read = (point) => ({ value: countOfAll(point, responseKeys), sources: [countAt(point, active)] });
+  const responses: Source = { kind: 'throughput', figure: 'answers/s', unit: 'count', rule: NORMAL_RANGE_RULES.throughput, read };
   const failures = failureSources(scope, [rollupKey(METRIC.errors, scope)], [active]);
-  return signalsOf(region, [...failures, cutSource(scope, [rollupKey(CUTS, scope)]), ...qualities, answers], moments, timeline);
+  return signalsOf(region, [...failures, cutSource(scope, [rollupKey(CUTS, scope)]), ...qualities, responses], moments, timeline);
 }

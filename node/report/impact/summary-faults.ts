@@ -1,12 +1,12 @@
 // Builds the faults section of a summary: every injection with its measured impact, and the result of each search.
 
-import type { Play } from '../../goblin/types.ts';
+import type { Injection } from '../../goblin/types.ts';
 import type { SummaryFacts } from '../summary-facts.ts';
-import { METHOD } from './band.ts';
-import type { Measured } from './measure.ts';
-import type { FaultsSummary, PlaySummary, SearchFinding, SearchRound } from './types.ts';
+import { IMPACT_METHOD } from './band.ts';
+import type { MeasuredInjection } from './measure.ts';
+import type { FaultsSummary, InjectionSummary, SearchFinding, SearchRound } from './types.ts';
 
-function playSummary(play: Play, measured: Measured | undefined, t0Ms: number): PlaySummary {
+function injectionSummary(play: Injection, measured: MeasuredInjection | undefined, t0Ms: number): InjectionSummary {
   const { name, type, text, isByHand, round, skipped, settled } = play;
   const atSwarmMs = measured?.span.fromMs ?? play.dueSwarmMs;
   return {
@@ -24,7 +24,7 @@ function playSummary(play: Play, measured: Measured | undefined, t0Ms: number): 
   };
 }
 
-function roundOf(measured: Measured | undefined): SearchRound | null {
+function roundOf(measured: MeasuredInjection | undefined): SearchRound | null {
   if (measured === undefined) return null;
   const { round, forMs, hosts } = measured.play;
   return { round: round ?? 1, forMs, hosts: hosts.filter(({ appliedSwarmMs }) => appliedSwarmMs !== null).length };
@@ -34,7 +34,7 @@ function roundOf(measured: Measured | undefined): SearchRound | null {
  * Classifies the rounds by the steady state, as the search itself did. A round that the end of the run cut short counts
  * neither as survived nor as broken.
  */
-function searchesOf(measured: readonly Measured[]): SearchFinding[] {
+function searchesOf(measured: readonly MeasuredInjection[]): SearchFinding[] {
   const searched = measured.filter(({ play }) => play.round !== null);
   return [...Map.groupBy(searched, ({ play }) => play.name)].map(([name, rounds]) => ({
     name,
@@ -46,11 +46,11 @@ function searchesOf(measured: readonly Measured[]): SearchFinding[] {
 /** Returns null for a run without faults. */
 export function faultsSummary(
   { plays = [], t0SwarmMs }: SummaryFacts,
-  measured: readonly Measured[],
+  measured: readonly MeasuredInjection[],
   stepMs: number,
 ): FaultsSummary | null {
   if (plays.length === 0) return null;
-  const byPlay = new Map(measured.map((each) => [each.play, each]));
-  const summaries = plays.map((play) => playSummary(play, byPlay.get(play), t0SwarmMs ?? 0));
-  return { method: METHOD, stepMs, plays: summaries, searches: searchesOf(measured) };
+  const byInjection = new Map(measured.map((each) => [each.play, each]));
+  const summaries = plays.map((play) => injectionSummary(play, byInjection.get(play), t0SwarmMs ?? 0));
+  return { method: IMPACT_METHOD, stepMs, plays: summaries, searches: searchesOf(measured) };
 }

@@ -2,10 +2,10 @@
 // cells are not listed in the rollups, so charts and summaries do not see them. All sums are integers, so the order of
 // windows does not matter.
 
-import { CUT } from '../../base/network-cause.ts';
+import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import { METRIC } from '../builtin-metrics.ts';
 import { UNITS_PER_VALUE } from '../histogram.ts';
-import { joinMeetings, meetingsOfRow, SESSION_ROW } from '../session-rows.ts';
+import { meetingsOfRow, mergeMeetingBits, SESSION_ROW } from '../session-rows.ts';
 import type { Series, SeriesData, Window } from '../stats-types.ts';
 import { addCell, pointAt, rollupKey, type Timeline } from '../timeline.ts';
 
@@ -30,7 +30,7 @@ export function traceSession(timeline: Timeline, { startMs, durationMs }: Window
   const key = rollupKey(metric, tags.group ?? '');
   if (metric === SESSION_ROW.meetings) {
     const point = pointAt(timeline, startMs);
-    point.meetings = joinMeetings(point.meetings, meetingsOfRow(series));
+    point.meetings = mergeMeetingBits(point.meetings, meetingsOfRow(series));
   } else if (data.kind !== 'gauge') addTrace(timeline, startMs, key, data);
   else if (data.last > 0) traceLevel(timeline, key, data.last, Math.round(startMs), Math.round(startMs + Math.min(durationMs, 60_000)));
 }
@@ -53,7 +53,7 @@ export function traceRegion(timeline: Timeline, region: string, window: Window, 
   for (const { group, side, cause, count } of window.errors) {
     if (side !== 'target' || !counts(group)) continue;
     add(METRIC.errors, { kind: 'counter', sum: count });
-    if (cause === CUT.cause) add(CUTS, { kind: 'counter', sum: count });
+    if (cause === CONNECTION_CUT.cause) add(CUTS, { kind: 'counter', sum: count });
   }
   for (const { metric, tags, data } of window.series) {
     if (!counts(tags.group)) continue;

@@ -2,25 +2,26 @@
 // Names come from users and hosts, so renderers must clean or escape them.
 
 import type { Summary } from '../summary-types.ts';
-import { firstFew, formatClock, formatCount, formatDuration, formatMs, formatValue, plural } from '../units.ts';
-import type { Departure, Felt, HostSummary, Impact, PlaySummary, SearchFinding, SearchRound } from './types.ts';
+import { formatClock, formatCount, formatDuration, formatMs, formatValue, plural, truncatedList } from '../units.ts';
+import type { AffectedSet, Deviation, HostSummary, Impact, InjectionSummary, SearchFinding, SearchRound } from './types.ts';
 
 const NAMES_SHOWN = 6;
 const DAMAGES_SHOWN = 3;
 const STEPS_SHOWN = 8;
 const KINDS = ['sessions', 'errors', 'latency', 'throughput', 'media'] as const;
 
-export function listOf(names: readonly string[], count = names.length): string {
-  return firstFew(names, NAMES_SHOWN, (rest) => ` and ${formatCount(rest)} more`, count);
+export function formatNameList(names: readonly string[], count = names.length): string {
+  return truncatedList(names, NAMES_SHOWN, (rest) => ` and ${formatCount(rest)} more`, count);
 }
 
-export const playName = ({ name, round }: Pick<PlaySummary, 'name' | 'round'>): string => (round === null ? name : `${name} #${round}`);
+export const injectionName = ({ name, round }: Pick<InjectionSummary, 'name' | 'round'>): string =>
+  round === null ? name : `${name} #${round}`;
 
 /** Windows have a resolution of one second. */
 const seconds = (ms: number): string => (ms < 1000 ? '<1 s' : formatDuration(ms));
-const share = (part: number, all: number): string => (all === 0 ? '' : `${formatCount(part)} of ${formatCount(all)}`);
+const partOfTotal = (part: number, all: number): string => (all === 0 ? '' : `${formatCount(part)} of ${formatCount(all)}`);
 
-function recoveryText({ impact, atMs }: PlaySummary): string {
+function recoveryText({ impact, atMs }: InjectionSummary): string {
   if (impact === null) return atMs === null ? 'not reached' : 'not applied';
   if (impact.outcome === 'recovered') return impact.recoveryMs === 0 ? 'immediate' : seconds(impact.recoveryMs ?? 0);
   return { unfelt: 'no effect', unknown: 'unknown', 'not-recovered': 'never' }[impact.outcome];
@@ -38,111 +39,116 @@ export const IMPACT_TITLES = [
   'recovery',
 ] as const;
 
-export function impactCells(play: PlaySummary): string[] {
-  const { atMs, forMs, impact } = play;
-  const head = [playName(play), atMs === null ? '' : formatClock(atMs + 500), forMs < 100 ? '' : seconds(Math.round(forMs / 200) * 200)];
-  if (impact === null) return [...head, '', '', '', '', '', recoveryText(play)];
+export function impactCells(injection: InjectionSummary): string[] {
+  const { atMs, forMs, impact } = injection;
+  const head = [
+    injectionName(injection),
+    atMs === null ? '' : formatClock(atMs + 500),
+    forMs < 100 ? '' : seconds(Math.round(forMs / 200) * 200),
+  ];
+  if (impact === null) return [...head, '', '', '', '', '', recoveryText(injection)];
   const { up, dropped, reconnected, attempts, failedStarts } = impact.sessions;
   return [
     ...head,
     impact.firstEffectMs === null ? '' : seconds(impact.firstEffectMs),
-    share(dropped, up),
+    partOfTotal(dropped, up),
     dropped === 0 ? '' : formatCount(reconnected),
-    share(failedStarts, attempts),
+    partOfTotal(failedStarts, attempts),
     formatCount(impact.errors),
-    recoveryText(play),
+    recoveryText(injection),
   ];
 }
 
 type Detail = readonly [label: string, texts: readonly string[]];
 
-const labelled = (label: string, texts: readonly string[]): Detail[] => (texts.length === 0 ? [] : [[label, texts]]);
+const labeled = (label: string, texts: readonly string[]): Detail[] => (texts.length === 0 ? [] : [[label, texts]]);
 const firstOf = (texts: readonly string[], count: number): readonly string[] =>
   texts.length <= count + 1 ? texts : [...texts.slice(0, count), `… ${texts.length - count} more in summary.json`];
 
-const moveText = ({ figure, unit, before, worst, forMs }: Departure): string =>
+const deviationText = ({ figure, unit, before, worst, forMs }: Deviation): string =>
   `${figure} ${formatValue(before, unit)} → ${formatValue(worst, unit)}, for ${seconds(forMs)}`;
 
-function whoText({ groups, regions, meetings }: Impact, side: keyof Felt): string[] {
+function scopeText({ groups, regions, meetings }: Impact, side: keyof AffectedSet): string[] {
   const parts = [
-    ...(groups[side].length === 0 ? [] : [listOf(groups[side])]),
-    ...(regions[side].length === 0 || regions.felt.length + regions.spared.length < 2 ? [] : [`region ${listOf(regions[side])}`]),
+    ...(groups[side].length === 0 ? [] : [formatNameList(groups[side])]),
+    ...(regions[side].length === 0 || regions.felt.length + regions.spared.length < 2 ? [] : [`region ${formatNameList(regions[side])}`]),
   ];
   const count = side === 'felt' ? meetings.feltCount : meetings.sparedCount;
   const all = meetings.feltCount + meetings.sparedCount;
   // Only failures are recorded by meeting. Without any failure, no meeting can be called unaffected.
   if (meetings.feltCount > 0 && count > 0)
-    parts.push(`${formatCount(count)} of ${plural(all, 'meeting')}${count < all ? ` (${listOf(meetings[side], count)})` : ''}`);
+    parts.push(`${formatCount(count)} of ${plural(all, 'meeting')}${count < all ? ` (${formatNameList(meetings[side], count)})` : ''}`);
   return parts.length === 0 ? [] : [parts.join(' · ')];
 }
 
-function backText({ sessions: { dropped, reconnected, reconnectMs } }: Impact): string[] {
+function reconnectText({ sessions: { dropped, reconnected, reconnectMs } }: Impact): string[] {
   if (reconnectMs === null) return dropped === 0 ? [] : [`none of ${formatCount(dropped)}`];
   const { p50, p95, max } = reconnectMs;
-  return [`${share(reconnected, dropped)}, after p50 ${formatMs(p50)}, p95 ${formatMs(p95)}, max ${formatMs(max)}`];
+  return [`${partOfTotal(reconnected, dropped)}, after p50 ${formatMs(p50)}, p95 ${formatMs(p95)}, max ${formatMs(max)}`];
 }
 
 function impactDetails(impact: Impact): Detail[] {
   const { damages, cascade, overlaps, outcome } = impact;
-  const steps = cascade.map((step) => `+${formatDuration(step.afterMs)} ${`${step.host} ${step.service}`.trim()}: ${moveText(step)}`);
+  const steps = cascade.map((step) => `+${formatDuration(step.afterMs)} ${`${step.host} ${step.service}`.trim()}: ${deviationText(step)}`);
   return [
-    ...labelled(
+    ...labeled(
       'unknown',
       outcome === 'unknown' ? ['there was too little load before, during or after the fault to measure its full impact'] : [],
     ),
-    ...labelled('affected', whoText(impact, 'felt')),
-    ...labelled('unaffected', whoText(impact, 'spared')),
+    ...labeled('affected', scopeText(impact, 'felt')),
+    ...labeled('unaffected', scopeText(impact, 'spared')),
     ...KINDS.flatMap((kind) => {
-      const texts = damages.filter((damage) => damage.kind === kind).map((damage) => `${damage.group}: ${moveText(damage)}`);
-      return labelled(kind, firstOf(texts, DAMAGES_SHOWN));
+      const texts = damages.filter((damage) => damage.kind === kind).map((damage) => `${damage.group}: ${deviationText(damage)}`);
+      return labeled(kind, firstOf(texts, DAMAGES_SHOWN));
     }),
-    ...labelled('reconnected', backText(impact)),
-    ...labelled('cascade', firstOf(steps, STEPS_SHOWN)),
-    ...labelled('overlaps', overlaps.length === 0 ? [] : [`${listOf(overlaps)}: effects during the overlap count for each fault`]),
+    ...labeled('reconnected', reconnectText(impact)),
+    ...labeled('cascade', firstOf(steps, STEPS_SHOWN)),
+    ...labeled('overlaps', overlaps.length === 0 ? [] : [`${formatNameList(overlaps)}: effects during the overlap count for each fault`]),
   ];
 }
 
 /** Describes the fault and the hosts on which it was injected. */
-export function playText({ text, hosts, isByHand }: PlaySummary): string {
+export function injectionText({ text, hosts, isByHand }: InjectionSummary): string {
   const names = hosts.filter(({ state }) => state !== 'refused').map(({ name }) => name);
-  return `${text}${names.length === 0 ? '' : `, on ${listOf(names)}`}${isByHand ? ', started manually' : ''}`;
+  return `${text}${names.length === 0 ? '' : `, on ${formatNameList(names)}`}${isByHand ? ', started manually' : ''}`;
 }
 
-export function playDetails({ type, skipped, hosts, impact, settled }: PlaySummary): Detail[] {
+export function injectionDetails({ type, skipped, hosts, impact, settled }: InjectionSummary): Detail[] {
   const remarks = hosts.filter(({ why }) => why !== '').map(({ name, state, why }) => `${name} ${state}: ${why}`);
   const steady =
     settled === null
       ? []
       : [settled.isSteady ? `restored at ${formatClock(Math.round(settled.atMs / 1000) * 1000)}` : `not restored: ${settled.why}`];
   return [
-    ...labelled('skipped', skipped === null ? [] : [skipped.why]),
-    ...labelled('hosts', firstOf(remarks, DAMAGES_SHOWN)),
+    ...labeled('skipped', skipped === null ? [] : [skipped.why]),
+    ...labeled('hosts', firstOf(remarks, DAMAGES_SHOWN)),
     ...(impact === null ? [] : impactDetails(impact)),
-    ...labelled('load', type === 'lose-node' && impact !== null ? ['the endpoints of the lost node are not counted as dropped'] : []),
-    ...labelled('steady', steady),
+    ...labeled('load', type === 'lose-node' && impact !== null ? ['the endpoints of the lost node are not counted as dropped'] : []),
+    ...labeled('steady', steady),
   ];
 }
 
 export function searchText({ name, survived, broke }: SearchFinding): string {
-  const told = ({ forMs, hosts }: SearchRound): string => `${forMs === 0 ? 'it' : seconds(forMs)} on ${plural(hosts, 'host')}`;
-  if (survived === null) return `${name}: ${broke === null ? 'no round was completed' : `the service did not recover from ${told(broke)}`}`;
-  return `${name}: the service recovered from ${told(survived)}, ${broke === null ? 'and no limit was found' : `but not from ${told(broke)}`}`;
+  const roundText = ({ forMs, hosts }: SearchRound): string => `${forMs === 0 ? 'it' : seconds(forMs)} on ${plural(hosts, 'host')}`;
+  if (survived === null)
+    return `${name}: ${broke === null ? 'no round was completed' : `the service did not recover from ${roundText(broke)}`}`;
+  return `${name}: the service recovered from ${roundText(survived)}, ${broke === null ? 'and no limit was found' : `but not from ${roundText(broke)}`}`;
 }
 
 /** Returns the faults that are still active, with the commands that heal them. */
-export const stuckOf = ({ faults }: Pick<Summary, 'faults'>): { readonly text: string; readonly commands: readonly string[] }[] =>
-  (faults?.plays ?? []).flatMap((play) =>
-    play.hosts
+export const unhealedFaults = ({ faults }: Pick<Summary, 'faults'>): { readonly text: string; readonly commands: readonly string[] }[] =>
+  (faults?.plays ?? []).flatMap((injection) =>
+    injection.hosts
       .filter(({ state }) => state === 'stuck')
       .map(({ name, why, commands }) => ({
-        text: `STILL BROKEN: ${playName(play)} on ${name}: ${why}. On that host, as root:`,
+        text: `STILL BROKEN: ${injectionName(injection)} on ${name}: ${why}. On that host, as root:`,
         commands: commands.length === 0 ? ['quilt-swarm heal'] : commands,
       })),
   );
 
 export const HOST_TITLES = ['host', 'cpu avg', 'cpu max', 'memory max', 'in max', 'out max', 'counted'] as const;
 
-const COUNTED: Readonly<Record<string, string>> = {
+const COUNTER_LABELS: Readonly<Record<string, string>> = {
   host_oom_kills: 'OOM kill',
   host_tcp_retransmits: 'retransmit',
   host_tcp_listen_drops: 'listen drop',
@@ -152,7 +158,7 @@ const COUNTED: Readonly<Record<string, string>> = {
 };
 
 /** Returns one row for the host, followed by one for each of its processes and logs. */
-export function hostRows({ host, isLost, seconds: heard, figures }: HostSummary): string[][] {
+export function hostRows({ host, isLost, seconds: observedSeconds, figures }: HostSummary): string[][] {
   return [...new Set(figures.map(({ service }) => service))].flatMap((service) => {
     const own = figures.filter((figure) => figure.service === service);
     const cell = (what: string, field: 'mean' | 'max'): string => {
@@ -161,7 +167,7 @@ export function hostRows({ host, isLost, seconds: heard, figures }: HostSummary)
       return found.metric === 'process_cpu' ? `${found[field].toFixed(2)} cores` : formatValue(found[field], found.unit);
     };
     const counted = own.flatMap(({ metric, mean }) =>
-      metric in COUNTED && mean > 0 ? plural(Math.round(mean * heard), COUNTED[metric]!) : [],
+      metric in COUNTER_LABELS && mean > 0 ? plural(Math.round(mean * observedSeconds), COUNTER_LABELS[metric]!) : [],
     );
     const cells = [cell('cpu', 'mean'), ...['cpu', 'memory', 'net_in', 'net_out'].map((what) => cell(what, 'max')), counted.join(', ')];
     if (service === '') return [[isLost ? `${host} (lost)` : host, ...cells]];

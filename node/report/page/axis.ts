@@ -17,7 +17,7 @@ export interface Axis {
 export interface Scale {
   readonly label: string | undefined;
   /** Returns the position from 0 to 1 for a value within the axis range. */
-  readonly shareOf: (value: number) => number;
+  readonly positionOf: (value: number) => number;
   readonly ticks: readonly { readonly share: number; readonly text: string }[];
 }
 
@@ -58,9 +58,9 @@ function logScale({ label, format }: Axis, values: readonly number[]): Scale | n
   if (greatest <= (sorted[sorted.length >> 1] ?? 1) * LINEAR_RATIO_MAX || values.some((value) => value < 0)) return null;
   const min = Math.floor(Math.log10(sorted[0] ?? 1));
   const max = Math.ceil(Math.log10(greatest));
-  const shareOf = (value: number): number => Math.max(0, (Math.log10(value) - min) / (max - min));
-  const ticks = multiples(1, min, max).map((power) => ({ share: shareOf(10 ** power), text: format(10 ** power) }));
-  return { label: label ? `${label}, logarithmic` : 'logarithmic', shareOf, ticks };
+  const positionOf = (value: number): number => Math.max(0, (Math.log10(value) - min) / (max - min));
+  const ticks = multiples(1, min, max).map((power) => ({ share: positionOf(10 ** power), text: format(10 ** power) }));
+  return { label: label ? `${label}, logarithmic` : 'logarithmic', positionOf, ticks };
 }
 
 /** Creates a scale that covers the given values. */
@@ -74,7 +74,7 @@ export function scaleOf(axis: Axis, values: readonly (number | null)[]): Scale {
   const step = roundStep(span);
   const min = axis.min ?? Math.floor(least / step) * step;
   const max = axis.max === undefined ? Math.ceil((least + span) / step) * step : least + span;
-  const shareOf = (value: number): number => (value - min) / (max - min);
+  const positionOf = (value: number): number => (value - min) / (max - min);
   const ticks = (axis.ticks ?? multiples(step, min, max)).filter((value) => value >= min && value <= max);
-  return { label: axis.label, shareOf, ticks: ticks.map((value) => ({ share: shareOf(value), text: axis.format(value) })) };
+  return { label: axis.label, positionOf, ticks: ticks.map((value) => ({ share: positionOf(value), text: axis.format(value) })) };
 }

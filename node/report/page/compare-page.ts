@@ -2,19 +2,19 @@
 // confidence interval. The results come from compare-runs.ts and compare-evaluate.ts.
 
 import { type BudgetVerdict, budgetSentence } from '../compare-judge.ts';
-import { type ComparedRun, type Comparison, type Difference, isLeading } from '../compare-runs.ts';
+import { type ComparedRun, type Difference, isLeading, type RunComparisonResult } from '../compare-runs.ts';
 import { formatDuration } from '../units.ts';
 import { budgetOutcome, budgetTable, comparisonSentence, differenceName, differenceTable, isDifferent } from '../view/differences.ts';
 import { outcomeOf } from '../view/outcome.ts';
 import { timeAxis, unitAxis } from './axis.ts';
 import { chart } from './chart.ts';
-import { page } from './frame.ts';
-import type { Content } from './html.ts';
-import { banner, grid, list, modelTable, note, type Tone, table, titled } from './parts.ts';
+import { htmlDocument } from './frame.ts';
+import type { HtmlContent } from './html.ts';
+import { banner, grid, type HtmlTone, list, modelTable, note, table, titled } from './parts.ts';
 
 /** A run with the result of comparing it with the first run. */
-export interface JudgedRun extends ComparedRun {
-  readonly comparison: Comparison;
+export interface EvaluatedRun extends ComparedRun {
+  readonly comparison: RunComparisonResult;
   readonly budget: BudgetVerdict | null;
   /** Explains how the loads of the two runs differed; null if they were the same. */
   readonly warning: string | null;
@@ -27,21 +27,21 @@ const METHOD = [
   'The results apply only to these runs. More runs are needed to determine whether the build caused a difference, or the machine or time of day.',
 ];
 
-function toneOf({ budget, comparison: { differences, notes } }: JudgedRun): Tone {
+function toneOf({ budget, comparison: { differences, notes } }: EvaluatedRun): HtmlTone {
   if (budget !== null) return budgetOutcome(budget).tone;
   if (differences.some(({ verdict }) => verdict === 'worse')) return 'bad';
   return notes.length > 0 ? 'warn' : 'calm';
 }
 
-function outcome(run: JudgedRun): Content {
+function outcome(run: EvaluatedRun): HtmlContent {
   const { label, comparison, budget, warning } = run;
-  const remarks = [budget?.obstacles.length === 0 ? budgetSentence(budget) : null, warning, ...comparison.notes].filter(
+  const notes = [budget?.obstacles.length === 0 ? budgetSentence(budget) : null, warning, ...comparison.notes].filter(
     (text) => text !== null,
   );
-  return banner(toneOf(run), `${label}: ${comparisonSentence(comparison)}`, list(remarks));
+  return banner(toneOf(run), `${label}: ${comparisonSentence(comparison)}`, list(notes));
 }
 
-function overlays(runs: readonly ComparedRun[], differences: readonly Difference[]): Content {
+function overlays(runs: readonly ComparedRun[], differences: readonly Difference[]): HtmlContent {
   const x = timeAxis(Math.max(1000, ...runs.map(({ summary }) => summary.run.durationMs)));
   const line = (index: number, stepMs: number, values: readonly (number | null)[]) => {
     // Blocks shorter than a window are periodically empty, which is not a gap in the data.
@@ -51,10 +51,10 @@ function overlays(runs: readonly ComparedRun[], differences: readonly Difference
   };
   const ofRequests = differences.filter(({ of }) => of === 'request');
   const others = ofRequests.length > 0 ? ofRequests : differences;
-  const telling = [...differences.filter(isDifferent), ...ofRequests.filter(isLeading), ...others].filter(
+  const relevant = [...differences.filter(isDifferent), ...ofRequests.filter(isLeading), ...others].filter(
     ({ interval }) => interval !== null,
   );
-  const charts = [...new Map(telling.map((each) => [each.key, each])).values()]
+  const charts = [...new Map(relevant.map((each) => [each.key, each])).values()]
     .filter(({ key }) => runs.some(({ profile }) => profile?.[key]?.curve !== undefined))
     .slice(0, CHARTS_MAX)
     .map((each) => {
@@ -68,12 +68,12 @@ function overlays(runs: readonly ComparedRun[], differences: readonly Difference
   return grid([chart({ title: 'active endpoints', x, y: unitAxis('count'), lines: loads }), ...charts]);
 }
 
-const differencesOf = ({ comparison }: JudgedRun, subject: Difference['of']): Content =>
+const differencesOf = ({ comparison }: EvaluatedRun, subject: Difference['of']): HtmlContent =>
   modelTable(differenceTable(comparison.differences.filter(({ of }) => of === subject)), 12);
 
-export function comparePage(first: ComparedRun, others: readonly JudgedRun[]): string {
+export function comparePage(first: ComparedRun, others: readonly EvaluatedRun[]): string {
   const runs = [first, ...others];
-  const each = (body: (run: JudgedRun) => Content): Content =>
+  const each = (body: (run: EvaluatedRun) => HtmlContent): HtmlContent =>
     others.map((run) => (others.length === 1 ? body(run) : titled(run.label, body(run))));
   const rows = runs.map(({ label, summary: { run, verdict } }) => [
     label,
@@ -83,7 +83,7 @@ export function comparePage(first: ComparedRun, others: readonly JudgedRun[]): s
     formatDuration(run.durationMs),
   ]);
   const differences = others.flatMap(({ comparison }) => comparison.differences);
-  return page({
+  return htmlDocument({
     title: `${runs.at(-1)!.summary.run.scenario} compared`,
     subtitle: `against ${first.label}`,
     sections: [

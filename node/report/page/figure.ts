@@ -2,48 +2,48 @@
 // size. The labels are HTML, so they keep their font size on a phone and on paper without a script.
 
 import type { Scale } from './axis.ts';
-import { type Content, type Html, html } from './html.ts';
-import type { Tone } from './parts.ts';
+import { type Html, type HtmlContent, html } from './html.ts';
+import type { HtmlTone } from './parts.ts';
 
-export interface Band {
+export interface ChartBand {
   readonly from: number;
   readonly to: number;
   readonly text: string;
-  readonly tone: Tone;
+  readonly tone: HtmlTone;
 }
 
-export interface Mark {
+export interface ChartAnnotation {
   readonly at: number;
   readonly text: string;
 }
 
-export interface Backdrop {
-  readonly bands?: readonly Band[];
-  readonly marks?: readonly Mark[];
+export interface ChartBackground {
+  readonly bands?: readonly ChartBand[];
+  readonly annotations?: readonly ChartAnnotation[];
 }
 
-interface FigureInit extends Backdrop {
+interface ChartFrameInit extends ChartBackground {
   readonly title: string;
   readonly x: Scale;
   readonly y: Scale;
-  readonly drawing: Content;
-  readonly legend: Content;
+  readonly drawing: HtmlContent;
+  readonly legend: HtmlContent;
 }
 
 /** Width and height of the SVG view box. Coordinates are integers. */
-export const SIDE = 2000;
+export const VIEW_BOX_SIZE = 2000;
 /** More annotations would hide the lines. Above this limit none is drawn, and the legend shows their number. */
-const MARKS_MAX = 40;
+const ANNOTATIONS_MAX = 40;
 const BAND_WIDTH_MIN = 4;
 const NAMED_MAX = 3;
 const LABEL_LENGTH_MAX = 80;
 
-export const across = (share: number): number => Math.round(Math.max(0, Math.min(1, share)) * SIDE);
-export const down = (share: number): number => SIDE - across(share);
+export const toSvgX = (position: number): number => Math.round(Math.max(0, Math.min(1, position)) * VIEW_BOX_SIZE);
+export const toSvgY = (position: number): number => VIEW_BOX_SIZE - toSvgX(position);
 
 const short = (text: string): string => (text.length > LABEL_LENGTH_MAX ? `${text.slice(0, LABEL_LENGTH_MAX)}…` : text);
 
-export const legendKey = (look: string, text: string): Html => html`<span><i class="${look}"></i>${short(text)}</span>`;
+export const legendKey = (className: string, text: string): Html => html`<span><i class="${className}"></i>${short(text)}</span>`;
 
 function namesOf(all: readonly { readonly text: string }[]): string {
   const texts = [...new Set(all.map(({ text }) => text))];
@@ -54,32 +54,32 @@ function namesOf(all: readonly { readonly text: string }[]): string {
  * Merges adjacent bands, which limits their number. If there are many, they are drawn as a strip at the top so that
  * they do not tint the whole chart.
  */
-function bandsPath(bands: readonly Band[], x: Scale): string {
+function bandsPath(bands: readonly ChartBand[], x: Scale): string {
   const spans: { left: number; right: number }[] = [];
   for (const { from, to } of bands.toSorted((one, other) => one.from - other.from)) {
-    const left = across(x.shareOf(from));
-    const right = Math.max(left + BAND_WIDTH_MIN, across(x.shareOf(to)));
+    const left = toSvgX(x.positionOf(from));
+    const right = Math.max(left + BAND_WIDTH_MIN, toSvgX(x.positionOf(to)));
     const last = spans.at(-1);
     if (last !== undefined && left <= last.right + BAND_WIDTH_MIN) last.right = Math.max(last.right, right);
     else spans.push({ left, right });
   }
-  const height = bands.length > MARKS_MAX ? SIDE / 25 : SIDE;
+  const height = bands.length > ANNOTATIONS_MAX ? VIEW_BOX_SIZE / 25 : VIEW_BOX_SIZE;
   return spans.map(({ left, right }) => `M${left} 0H${right}V${height}H${left}z`).join('');
 }
 
-export function figure({ title, x, y, drawing, legend, bands = [], marks = [] }: FigureInit): Html {
+export function chartFrame({ title, x, y, drawing, legend, bands = [], annotations = [] }: ChartFrameInit): Html {
   const byTone = [...Map.groupBy(bands, ({ tone }) => tone)];
-  const drawn = marks.length > MARKS_MAX ? [] : marks;
+  const drawn = annotations.length > ANNOTATIONS_MAX ? [] : annotations;
   const ticks = (scale: Scale, side: string): Html[] =>
-    scale.ticks.map(({ share, text }) => html`<span style="${side}:${(share * 100).toFixed(1)}%">${text}</span>`);
+    scale.ticks.map(({ share: position, text }) => html`<span style="${side}:${(position * 100).toFixed(1)}%">${text}</span>`);
   const gutter = Math.max(6, ...y.ticks.map(({ text }) => text.length)) + 1;
   return html`<figure><figcaption>${title} <small>${y.label}</small></figcaption>
 <div class="plot" style="margin-left:${gutter}ch"><div class="y">${ticks(y, 'bottom')}</div><div class="x">${ticks(x, 'left')}</div>
-<svg viewBox="0 0 ${SIDE} ${SIDE}" preserveAspectRatio="none" role="img" aria-label="${title}">
-<path class="rule" d="${y.ticks.map(({ share }) => `M0 ${down(share)}H${SIDE}`)}"/>
+<svg viewBox="0 0 ${VIEW_BOX_SIZE} ${VIEW_BOX_SIZE}" preserveAspectRatio="none" role="img" aria-label="${title}">
+<path class="rule" d="${y.ticks.map(({ share: position }) => `M0 ${toSvgY(position)}H${VIEW_BOX_SIZE}`)}"/>
 ${byTone.map(([tone, all]) => html`<path class="band ${tone}" d="${bandsPath(all, x)}"/>`)}${drawing}
-${drawn.map(({ at, text }) => html`<path class="mark" d="M${across(x.shareOf(at))} 0V${SIDE}"><title>${short(text)}</title></path>`)}
+${drawn.map(({ at, text }) => html`<path class="mark" d="M${toSvgX(x.positionOf(at))} 0V${VIEW_BOX_SIZE}"><title>${short(text)}</title></path>`)}
 </svg></div><div>${x.label !== undefined && html`<p class="axis">${x.label}</p>`}
 <p class="legend">${legend}${byTone.map(([tone, all]) => legendKey(`band ${tone}`, namesOf(all)))}
-${marks.length > 0 && legendKey('mark', drawn.length > 0 ? namesOf(drawn) : `${marks.length} events, too many to draw`)}</p></div></figure>`;
+${annotations.length > 0 && legendKey('mark', drawn.length > 0 ? namesOf(drawn) : `${annotations.length} events, too many to draw`)}</p></div></figure>`;
 }

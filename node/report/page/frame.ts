@@ -1,21 +1,21 @@
 // Renders a self-contained HTML page with a header, a table of contents and sections. Its Content Security Policy
 // forbids scripts and all network requests, so it looks the same wherever and whenever it is opened.
 
-import { type Content, html, render } from './html.ts';
+import { type HtmlContent, html, renderHtml } from './html.ts';
 import { STYLE } from './style.ts';
 
-export interface Section {
+export interface HtmlSection {
   readonly title: string;
-  readonly body: Content;
+  readonly body: HtmlContent;
 }
 
-export interface PageInit {
+export interface HtmlDocumentInit {
   readonly title: string;
   /** What was tested, shown below the title. */
   readonly target?: string | undefined;
-  readonly subtitle?: Content;
+  readonly subtitle?: HtmlContent;
   /** Sections with an empty body are left out. */
-  readonly sections: readonly Section[];
+  readonly sections: readonly HtmlSection[];
 }
 
 /** A page with fewer sections has no table of contents. */
@@ -23,10 +23,10 @@ const LISTED_SECTIONS_MIN = 5;
 
 const anchorOf = (title: string): string => title.toLowerCase().replace(/[^a-z0-9]+/g, '-');
 
-export function page({ title, target, subtitle, sections }: PageInit): string {
-  const shown = sections.filter(({ body }) => render(body) !== '');
+export function htmlDocument({ title, target, subtitle, sections }: HtmlDocumentInit): string {
+  const shown = sections.filter(({ body }) => renderHtml(body) !== '');
   const links = shown.map((section) => html`<a href="#${anchorOf(section.title)}">${section.title}</a>`);
-  return render(html`<!doctype html>
+  return renderHtml(html`<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">

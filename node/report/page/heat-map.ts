@@ -4,9 +4,9 @@
 import type { HeatColumns } from '../timeline-report.ts';
 import { plural } from '../units.ts';
 import { scaleOf, unitAxis } from './axis.ts';
-import { across, down, figure, legendKey } from './figure.ts';
+import { chartFrame, legendKey, toSvgX, toSvgY } from './figure.ts';
 import { type Html, html } from './html.ts';
-import type { RunView } from './run-view.ts';
+import type { ReportContext } from './run-view.ts';
 
 /** With all 24 bands filled, the map takes 70 kB. */
 const COLUMNS_MAX = 120;
@@ -20,7 +20,7 @@ interface Cell {
   readonly count: number;
 }
 
-function cellsOf({ timeline: { atMs, stepMs }, endMs }: RunView, groups: readonly HeatColumns[]): Cell[] {
+function cellsOf({ timeline: { atMs, stepMs }, endMs }: ReportContext, groups: readonly HeatColumns[]): Cell[] {
   const widthMs = Math.max(1, Math.ceil(endMs / stepMs / COLUMNS_MAX)) * stepMs;
   const points = atMs.map((startMs, index) => ({ startMs, index })).filter(({ startMs }) => startMs + stepMs > 0);
   return [...Map.groupBy(points, ({ startMs }) => Math.floor(startMs / widthMs)).values()].flatMap((column) => {
@@ -35,7 +35,7 @@ function cellsOf({ timeline: { atMs, stepMs }, endMs }: RunView, groups: readonl
 }
 
 /** Draws the heat map of a metric over all groups. */
-export function heatMap(view: RunView, metric: string): Html | null {
+export function heatMap(view: ReportContext, metric: string): Html | null {
   const groups = view.heat.filter((columns) => columns.metric === metric);
   const cells = cellsOf(view, groups);
   if (cells.length === 0) return null;
@@ -47,10 +47,16 @@ export function heatMap(view: RunView, metric: string): Html | null {
   const x = scaleOf(view.time.x, []);
   const y = scaleOf({ min, max, ticks, format: (band) => unitAxis('ms').format(floorsMs[band] ?? 0) }, []);
   const box = ({ band, fromMs, toMs }: Cell): string => {
-    const left = across(x.shareOf(fromMs));
-    return `M${left} ${down(y.shareOf(band))}H${across(x.shareOf(toMs))}V${down(y.shareOf(band + 1))}H${left}z`;
+    const left = toSvgX(x.positionOf(fromMs));
+    return `M${left} ${toSvgY(y.positionOf(band))}H${toSvgX(x.positionOf(toMs))}V${toSvgY(y.positionOf(band + 1))}H${left}z`;
   };
   const byShade = Map.groupBy(cells, ({ count }) => Math.ceil((Math.log1p(count) / Math.log1p(most)) * SHADES));
   const drawing = [...byShade].map(([shade, all]) => html`<path class="heat" opacity="${shade / SHADES}" d="${all.map(box)}"/>`);
-  return figure({ title: 'Heat map', x, y, drawing, legend: legendKey('heat', `up to ${plural(most, 'sample')} per cell, logarithmic`) });
+  return chartFrame({
+    title: 'Heat map',
+    x,
+    y,
+    drawing,
+    legend: legendKey('heat', `up to ${plural(most, 'sample')} per cell, logarithmic`),
+  });
 }

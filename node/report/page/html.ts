@@ -9,17 +9,17 @@ export interface Html {
 }
 
 /** Null, undefined and false render as nothing, which allows conditional content. */
-export type Content = Html | string | number | null | undefined | false | readonly Content[];
+export type HtmlContent = Html | string | number | null | undefined | false | readonly HtmlContent[];
 
 const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', "'": '&#39;' };
 
-export function render(content: Content): string {
+export function renderHtml(content: HtmlContent): string {
   if (content === null || content === undefined || content === false) return '';
-  if (Array.isArray(content)) return content.map(render).join('');
+  if (Array.isArray(content)) return content.map(renderHtml).join('');
   if (typeof content === 'object' && MARKUP in content) return content[MARKUP];
   return String(content).replace(/[&<>"']/g, (character) => ENTITIES[character] ?? '');
 }
 
-export function html(texts: TemplateStringsArray, ...values: readonly Content[]): Html {
-  return { [MARKUP]: texts.map((text, index) => text + render(values[index])).join('') };
+export function html(texts: TemplateStringsArray, ...values: readonly HtmlContent[]): Html {
+  return { [MARKUP]: texts.map((text, index) => text + renderHtml(values[index])).join('') };
 }

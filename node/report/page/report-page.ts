@@ -8,41 +8,45 @@ import { formatDuration, plural } from '../units.ts';
 import { locationTable } from '../view/nodes.ts';
 import { overallRequests, requestTable } from '../view/requests.ts';
 import { eventTable } from '../view/run.ts';
-import { page } from './frame.ts';
-import { type Content, html } from './html.ts';
-import { code, facts, fold, modelTable, note } from './parts.ts';
+import { htmlDocument } from './frame.ts';
+import { type HtmlContent, html } from './html.ts';
+import { code, collapsible, labeledValues, modelTable, note } from './parts.ts';
 import { failuresSection, meetingsSection } from './run-failures.ts';
 import { latencySection } from './run-latency.ts';
 import { costSection, generatorSection, hostsSection } from './run-machines.ts';
 import { mediaSection } from './run-metrics.ts';
 import { changesSection, faultsSection, loadSection, thresholdsSection, verdictSection } from './run-outcome.ts';
-import { viewOf } from './run-view.ts';
+import { reportContextOf } from './run-view.ts';
 
-function requestsSection({ summary }: Analysis): Content {
+function requestsSection({ summary }: Analysis): HtmlContent {
   const byGroup = summary.requests?.rows.filter(({ group }) => group !== null) ?? [];
-  return [modelTable(requestTable(overallRequests(summary)), 12), fold('Requests by group', modelTable(requestTable(byGroup)))];
+  return [modelTable(requestTable(overallRequests(summary)), 12), collapsible('Requests by group', modelTable(requestTable(byGroup)))];
 }
 
-function locationsSection({ summary }: Analysis): Content {
+function locationsSection({ summary }: Analysis): HtmlContent {
   const section = locationTable(summary);
   return section.rows.length > 0 && [modelTable(section, 12), note(section.note)];
 }
 
-function timelineSection({ summary, markers }: Analysis): Content {
+function timelineSection({ summary, markers }: Analysis): HtmlContent {
   const events = [...summary.events, ...markers.map((marker) => ({ ...marker, level: 'info' as const }))];
   events.sort((left, right) => left.atMs - right.atMs);
   const before = events.filter(({ atMs }) => atMs < 0).length;
   return [
-    fold(`${plural(before, 'event')} before the load began`, modelTable(eventTable(events.slice(0, before)))),
+    collapsible(`${plural(before, 'event')} before the load began`, modelTable(eventTable(events.slice(0, before)))),
     modelTable(eventTable(events.slice(before)), 30),
   ];
 }
 
-function reproductionSection({ summary: { run, artifacts }, reproduction: { command, seed, bundleHash }, timeline }: Analysis): Content {
-  const kept = (text: string | null): Content => (text === null ? 'not stored with this copy of the run' : code(text));
+function reproductionSection({
+  summary: { run, artifacts },
+  reproduction: { command, seed, bundleHash },
+  timeline,
+}: Analysis): HtmlContent {
+  const kept = (text: string | null): HtmlContent => (text === null ? 'not stored with this copy of the run' : code(text));
   return [
     command !== null && html`<pre>${command}</pre>`,
-    facts([
+    labeledValues([
       ['Command', command === null && kept(command)],
       ['Version', code(run.version)],
       ['Seed', kept(seed)],
@@ -58,12 +62,12 @@ function reproductionSection({ summary: { run, artifacts }, reproduction: { comm
 }
 
 export function reportPage(analysis: Analysis): string {
-  const view = viewOf(analysis);
+  const view = reportContextOf(analysis);
   const { run, nodes } = analysis.summary;
   const began =
     run.startedWallMs === null ? 'never started' : `${new Date(run.startedWallMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
   const tags = Object.entries(run.tags).map(([name, value]) => `${name}=${value}`);
-  return page({
+  return htmlDocument({
     title: run.scenario,
     target: run.targets?.length ? targetsText(run.targets) : undefined,
     subtitle: [`Run ${run.runId}`, began, plural(nodes.filter(({ role }) => role === 'load').length, 'node'), ...tags].join(' · '),

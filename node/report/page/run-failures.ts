@@ -2,26 +2,26 @@
 // media by meeting. Errors of the target and of the load generator are never added together.
 
 import type { FailureRow, MeetingRow, PoorMedia } from '../analysis/types.ts';
-import { listOf } from '../impact/words.ts';
-import { POOR_BELOW } from '../session-rows.ts';
+import { formatNameList } from '../impact/words.ts';
+import { POOR_SCORE_BELOW } from '../session-rows.ts';
 import { formatCount, formatDuration, formatOffset, plural } from '../units.ts';
 import { errorTable } from '../view/run.ts';
-import { type Content, html } from './html.ts';
-import { type Fact, facts, fold, grid, longTable, modelTable, note, table, titled } from './parts.ts';
-import { during, type RunView, sumOf, timeChart } from './run-view.ts';
+import { type HtmlContent, html } from './html.ts';
+import { collapsible, grid, type LabeledValue, labeledValues, longTable, modelTable, note, table, titled } from './parts.ts';
+import { formatPeriod, type ReportContext, sumColumns, timeChart } from './run-view.ts';
 
-function breakdown(what: string, all: readonly FailureRow[]): Content {
+function breakdown(what: string, all: readonly FailureRow[]): HtmlContent {
   const rows = all.map(({ name, target, generator }) => [name, formatCount(target), formatCount(generator)]);
   return rows.length > 0 && html`<div>${titled(`By ${what}`, longTable([what, '>target errors', '>generator errors'], rows, 8))}</div>`;
 }
 
-export function failuresSection(view: RunView): Content {
+export function failuresSection(view: ReportContext): HtmlContent {
   const { errors, run } = view.summary;
   if (errors.targetTotal + errors.generatorTotal === 0)
     return run.durationMs > 0 && note('No errors from the target or the load generator.');
   const { byCause, byType, byRegion, byNode } = view.failures;
   const causes = Map.groupBy(view.timeline.causes ?? [], ({ side, cause }) => (side === 'target' ? cause : `${cause} (generator)`));
-  const lines = [...causes].map(([name, columns]) => view.line(name, sumOf(columns.map(({ perS }) => perS))));
+  const lines = [...causes].map(([name, columns]) => view.line(name, sumColumns(columns.map(({ perS }) => perS))));
   return [
     timeChart(view, 'Errors per second', 'count', lines),
     grid([breakdown('cause', byCause), breakdown('endpoint type', byType), breakdown('region', byRegion), breakdown('node', byNode)]),
@@ -31,47 +31,47 @@ export function failuresSection(view: RunView): Content {
 
 const SCORE = { audio: 'MOS', video: 'video score' } as const;
 
-function errorsPart({ groups, nodes, troubles }: MeetingRow): Content {
-  const rows = troubles.map(({ fromMs, toMs, causes }) => [during(fromMs, toMs), causes.join(', ')]);
+function errorsPart({ groups, nodes, troubles }: MeetingRow): HtmlContent {
+  const rows = troubles.map(({ fromMs, toMs, causes }) => [formatPeriod(fromMs, toMs), causes.join(', ')]);
   return [
-    facts([
-      ['Groups with errors', listOf(groups)],
-      ['On nodes', listOf(nodes)],
+    labeledValues([
+      ['Groups with errors', formatNameList(groups)],
+      ['On nodes', formatNameList(nodes)],
     ]),
     table(['when', 'error causes in these groups at that time (all meetings)'], rows),
   ];
 }
 
-const mediaPart = ({ groups, nodes, lowest, spans }: PoorMedia): Content =>
-  facts([
-    ['Poor media', spans.map(({ fromMs, toMs }) => during(fromMs, toMs)).join(', ')],
-    ...lowest.map(({ media, score, atMs }): Fact => [`Lowest ${SCORE[media]}`, `${score.toFixed(2)} at ${formatOffset(atMs)}`]),
-    ['Received by', listOf(groups)],
-    ['On nodes', listOf(nodes)],
+const mediaPart = ({ groups, nodes, lowest, spans }: PoorMedia): HtmlContent =>
+  labeledValues([
+    ['Poor media', spans.map(({ fromMs, toMs }) => formatPeriod(fromMs, toMs)).join(', ')],
+    ...lowest.map(({ media, score, atMs }): LabeledValue => [`Lowest ${SCORE[media]}`, `${score.toFixed(2)} at ${formatOffset(atMs)}`]),
+    ['Received by', formatNameList(groups)],
+    ['On nodes', formatNameList(nodes)],
   ]);
 
-function meetingFold(row: MeetingRow): Content {
+function meetingDetails(row: MeetingRow): HtmlContent {
   const { meeting, heldMs, troubledMs, media } = row;
   const times = [
     ...(troubledMs > 0 ? [`errors for ${formatDuration(troubledMs)}`] : []),
     ...(media === undefined ? [] : [`poor media for ${formatDuration(media.poorMs)}`]),
   ];
   const scores = (media?.lowest ?? []).map((lowest) => `, ${SCORE[lowest.media]} down to ${lowest.score.toFixed(2)}`);
-  return fold(`Meeting ${meeting}: ${times.join(' and ')} of ${formatDuration(heldMs)}${scores.join('')}`, [
+  return collapsible(`Meeting ${meeting}: ${times.join(' and ')} of ${formatDuration(heldMs)}${scores.join('')}`, [
     media !== undefined && mediaPart(media),
     troubledMs > 0 && errorsPart(row),
   ]);
 }
 
-export function meetingsSection({ meetings: { held, troubled, poor = 0, worst } }: RunView): Content {
+export function meetingsSection({ meetings: { held, troubled, poor = 0, worst } }: ReportContext): HtmlContent {
   if (held === 0) return null;
   const withPoor = poor > 0 && `, ${formatCount(poor)} with poor media`;
   return [
     html`<p>${plural(held, 'meeting')} held, ${troubled === 0 ? 'none' : formatCount(troubled)} with errors${withPoor}.</p>`,
-    titled('Worst meetings', worst.map(meetingFold)),
+    titled('Worst meetings', worst.map(meetingDetails)),
     poor > 0 &&
       note(
-        `Media is poor if a participant received audio with a MOS below ${POOR_BELOW.audio}, or video with a score below ${POOR_BELOW.video}.`,
+        `Media is poor if a participant received audio with a MOS below ${POOR_SCORE_BELOW.audio}, or video with a score below ${POOR_SCORE_BELOW.video}.`,
       ),
   ];
 }

@@ -6,12 +6,12 @@ import { isMedia } from '../analysis/quality.ts';
 import type { MetricSummary } from '../summary-types.ts';
 import { ALL_GROUPS } from '../timeline-merged.ts';
 import { unitAxis } from './axis.ts';
-import { COLORS, chart } from './chart.ts';
+import { CHART_COLOR_COUNT, chart } from './chart.ts';
 import { heatMap } from './heat-map.ts';
-import type { Content, Html } from './html.ts';
-import { fold, grid, leftOut, note, titled } from './parts.ts';
+import type { Html, HtmlContent } from './html.ts';
+import { collapsible, grid, note, omittedNote, titled } from './parts.ts';
 import { metricsContent } from './run-metrics.ts';
-import { gallery, type RunView, timeChart } from './run-view.ts';
+import { gallery, type ReportContext, timeChart } from './run-view.ts';
 
 const OPEN_MAX = 1;
 /** The charts of one metric take up to 150 kB. */
@@ -20,14 +20,14 @@ const DETAILED_MAX = 12;
 const samplesOf = ({ values }: MetricSummary): number => (values.kind === 'trend' ? values.count : 0);
 
 /** Returns the latency metrics that have a heat map, sorted by sample count in descending order. */
-export const mainLatencies = ({ metrics, heat }: RunView): MetricSummary[] =>
+export const mainLatencies = ({ metrics, heat }: ReportContext): MetricSummary[] =>
   metrics.filter((one) => heat.some(({ metric }) => metric === one.metric)).sort((left, right) => samplesOf(right) - samplesOf(left));
 
-function spectrumChart(view: RunView, { metric, unit }: MetricSummary): Content {
+function spectrumChart(view: ReportContext, { metric, unit }: MetricSummary): HtmlContent {
   const spectra = view.spectra.filter((one) => one.metric === metric && one.count > 0).sort((left, right) => right.count - left.count);
   const [whole] = spectra;
   if (whole === undefined) return null;
-  const lines = spectra.slice(0, COLORS).map(({ group, count, percentiles, values }) => ({
+  const lines = spectra.slice(0, CHART_COLOR_COUNT).map(({ group, count, percentiles, values }) => ({
     name: group === ALL_GROUPS ? 'all groups' : group,
     // The largest of n samples is placed at the quantile 1 - 1/n, because the samples cannot resolve higher ones.
     x: percentiles.map((percentile) => Math.log10(Math.min(count, 100 / (100 - percentile)))),
@@ -36,11 +36,14 @@ function spectrumChart(view: RunView, { metric, unit }: MetricSummary): Content 
   const max = Math.max(1, Math.ceil(Math.log10(whole.count)));
   const ticks = Array.from({ length: max + 1 }, (_, nines) => nines).filter((nines) => nines % Math.ceil(max / 4) === 0);
   const format = (nines: number): string => (nines === 0 ? 'min' : `p${(100 - 100 / 10 ** nines).toFixed(Math.max(0, nines - 2))}`);
-  const y = { ...unitAxis(unit), label: spectra.length > COLORS ? `the ${COLORS} of ${spectra.length} groups with the most samples` : '' };
+  const y = {
+    ...unitAxis(unit),
+    label: spectra.length > CHART_COLOR_COUNT ? `the ${CHART_COLOR_COUNT} of ${spectra.length} groups with the most samples` : '',
+  };
   return chart({ title: 'Percentile spectrum', x: { min: 0, max, ticks, format }, y, lines });
 }
 
-function inDetail(view: RunView, one: MetricSummary): Content {
+function detailCharts(view: ReportContext, one: MetricSummary): HtmlContent {
   const { overall = [], metrics } = view.timeline;
   const whole = [...overall, ...metrics].find(({ metric }) => metric === one.metric);
   const lines = (['p50', 'p95', 'p99'] as const).map((name) => view.line(name, whole?.[name] ?? []));
@@ -55,21 +58,23 @@ function inDetail(view: RunView, one: MetricSummary): Content {
   ];
 }
 
-function groupsChart(view: RunView, { metric, unit, help }: MetricSummary): Html | null {
+function groupsChart(view: ReportContext, { metric, unit, help }: MetricSummary): Html | null {
   const lines = view.timeline.metrics.filter((one) => one.metric === metric).map(({ group, p95 }) => view.line(group, p95 ?? []));
   return timeChart(view, `${metric}, p95`, unit, lines, help);
 }
 
-export function latencySection(view: RunView): Content {
+export function latencySection(view: ReportContext): HtmlContent {
   const main = mainLatencies(view);
   const times = view.metrics.filter((one) => one.kind === 'trend' && one.unit === 'ms' && !isMedia(one));
   const byGroup = gallery([...new Set([...main, ...times])], (one) => groupsChart(view, one), times.length);
   const all = view.summary.categories.map(({ category, metrics }) => titled(category, metricsContent(metrics)));
   return [
     metricsContent(main),
-    main.slice(0, DETAILED_MAX).map((one, index) => (index < OPEN_MAX ? titled : fold)(`${one.metric} in detail`, inDetail(view, one))),
-    leftOut(main.length - DETAILED_MAX, 'Heat maps'),
-    fold('All latencies over time, by group', byGroup),
-    fold('All metrics', all),
+    main
+      .slice(0, DETAILED_MAX)
+      .map((one, index) => (index < OPEN_MAX ? titled : collapsible)(`${one.metric} in detail`, detailCharts(view, one))),
+    omittedNote(main.length - DETAILED_MAX, 'Heat maps'),
+    collapsible('All latencies over time, by group', byGroup),
+    collapsible('All metrics', all),
   ];
 }

@@ -1,19 +1,27 @@
 // Renders a trend as an HTML page: step changes and drifts, a chart of each metric across the runs, and the list of runs.
 
 import { RUNS_MIN } from '../trend/steps.ts';
-import { hasGotWorse } from '../trend/trend.ts';
-import type { Trend, TrendDrift, TrendFigure, TrendStep } from '../trend/types.ts';
-import { finding, intervalWords, levelWords, scope, sizeWords, stateWords, stretchWords } from '../trend/words.ts';
+import { hasRegressed } from '../trend/trend.ts';
+import type { Trend, TrendDrift, TrendMetric, TrendStep } from '../trend/types.ts';
+import {
+  formatChangeInterval,
+  formatChangeLevels,
+  formatChangeSize,
+  formatChangeState,
+  formatDriftRange,
+  trendFinding,
+  trendScope,
+} from '../trend/words.ts';
 import { unitAxis } from './axis.ts';
 import { chart } from './chart.ts';
-import { page } from './frame.ts';
-import type { Content } from './html.ts';
-import { badge, banner, grid, leftOut, longTable, note } from './parts.ts';
+import { htmlDocument } from './frame.ts';
+import type { HtmlContent } from './html.ts';
+import { badge, banner, grid, longTable, note, omittedNote } from './parts.ts';
 
 /** Maximum number of charts in one section. */
 const CHARTS_MAX = 24;
 
-function figureChart({ runs, steps: all, drifts }: Trend, { what, unit, values }: TrendFigure): Content {
+function metricChart({ runs, steps: all, drifts }: Trend, { what, unit, values }: TrendMetric): HtmlContent {
   const steps = all.filter((step) => step.what === what).reverse();
   const numbers = runs.map((_, index) => index + 1);
   const level = {
@@ -30,44 +38,44 @@ function figureChart({ runs, steps: all, drifts }: Trend, { what, unit, values }
     x: { format: String, label: 'run', min: 0.5, max: runs.length + 0.5, ticks },
     y: unitAxis(unit),
     lines: [{ name: 'run', x: numbers, y: values, style: 'points' }, ...(steps.length === 0 || slopes.length > 0 ? slopes : [level])],
-    marks: steps.map((step) => ({ at: step.run + 0.5, text: `${runs[step.run]!.label}: ${sizeWords(step)}` })),
+    annotations: steps.map((step) => ({ at: step.run + 0.5, text: `${runs[step.run]!.label}: ${formatChangeSize(step)}` })),
   });
 }
 
-const changeCells = (change: TrendStep | TrendDrift): Content[] => [
+const changeCells = (change: TrendStep | TrendDrift): HtmlContent[] => [
   change.what,
-  sizeWords(change),
-  badge(change.state === 'undone' ? 'calm' : change.isWorse ? 'bad' : 'good', stateWords(change)),
-  levelWords(change),
-  intervalWords(change),
+  formatChangeSize(change),
+  badge(change.state === 'undone' ? 'calm' : change.isWorse ? 'bad' : 'good', formatChangeState(change)),
+  formatChangeLevels(change),
+  formatChangeInterval(change),
   change.p < 0.001 ? '< 0.001' : change.p.toFixed(3),
 ];
 
-const changeHeads = (kind: string): string[] => ['Metric', `>${kind}`, 'Verdict', '>Level', '>95 % interval', '>p'];
+const changeHeaders = (kind: string): string[] => ['Metric', `>${kind}`, 'Verdict', '>Level', '>95 % interval', '>p'];
 
 export function trendPage(trend: Trend): string {
   const { runs, steps, drifts, figures } = trend;
-  const charts = (shown: readonly TrendFigure[]): Content => [
-    grid(shown.slice(0, CHARTS_MAX).map((figure) => figureChart(trend, figure))),
-    leftOut(shown.length - CHARTS_MAX, 'Charts'),
+  const charts = (shown: readonly TrendMetric[]): HtmlContent => [
+    grid(shown.slice(0, CHARTS_MAX).map((figure) => metricChart(trend, figure))),
+    omittedNote(shown.length - CHARTS_MAX, 'Charts'),
   ];
   const changed = new Set([...steps, ...drifts].flatMap((change) => figures.filter(({ what }) => what === change.what)));
   const others = figures.filter((figure) => !changed.has(figure) && figure.values.some(Boolean));
-  const tone = hasGotWorse(trend) ? 'bad' : runs.length < RUNS_MIN || trend.isNewestLeftOut ? 'warn' : 'good';
+  const tone = hasRegressed(trend) ? 'bad' : runs.length < RUNS_MIN || trend.isNewestLeftOut ? 'warn' : 'good';
   const stepRows = steps.map((step) => [runs[step.run]!.label, ...changeCells(step), runs[step.runBefore]!.label]);
-  const driftRows = drifts.map((drift) => [stretchWords(trend, drift), ...changeCells(drift)]);
+  const driftRows = drifts.map((drift) => [formatDriftRange(trend, drift), ...changeCells(drift)]);
   const timeOf = (wallMs: number): string => new Date(wallMs).toISOString().slice(0, 16).replace('T', ' ');
   const runRows = runs.map(({ label, startedWallMs, where }, index) => [index + 1, label, timeOf(startedWallMs), where]).reverse();
   const leftRows = trend.leftOut.map(({ where, why }) => [where, why]).reverse();
-  return page({
+  return htmlDocument({
     title: `Trend of ${trend.scenario}`,
     sections: [
       {
         title: 'Steps and drifts',
         body: [
-          banner(tone, finding(trend), scope(trend)),
-          longTable(['Build', ...changeHeads('Step'), 'Build before'], stepRows),
-          longTable(['Builds', ...changeHeads('Drift')], driftRows),
+          banner(tone, trendFinding(trend), trendScope(trend)),
+          longTable(['Build', ...changeHeaders('Step'), 'Build before'], stepRows),
+          longTable(['Builds', ...changeHeaders('Drift')], driftRows),
           note(trend.method),
           charts([...changed]),
         ],

@@ -2,7 +2,7 @@
 // analysis is not part of the console API, so the schemas here have no names in the OpenAPI document.
 
 import { z } from 'zod';
-import { POOR_BELOW } from '../session-rows.ts';
+import { POOR_SCORE_BELOW } from '../session-rows.ts';
 import { count, flag, labels, ms, nullable, numbers, numeric, rows, text, texts } from './builders.ts';
 import { allowAdditionalProperties, compactNullables, type Json, removeSafeIntegerLimits } from './json-schema.ts';
 import { metricUnitSchema } from './metrics.ts';
@@ -56,7 +56,7 @@ const meetingsSchema = z.strictObject({
       causes: texts('Error causes of these groups during the period, in any meeting.'),
     }),
     media: poorMediaSchema
-      .describe(`Audio with a MOS below ${POOR_BELOW.audio}, or video with a score below ${POOR_BELOW.video}.`)
+      .describe(`Audio with a MOS below ${POOR_SCORE_BELOW.audio}, or video with a score below ${POOR_SCORE_BELOW.video}.`)
       .optional(),
   }),
 });

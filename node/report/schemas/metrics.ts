@@ -88,7 +88,7 @@ export const metricSummarySchema = named(
   }),
 );
 
-export const placeLatencySchema = named(
+export const locationLatencySchema = named(
   'PlaceLatency',
   'Latency measured from one provider or region over the run so far.',
   z.strictObject({

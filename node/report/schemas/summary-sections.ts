@@ -56,7 +56,7 @@ export const nodeSummarySchema = named(
   }),
 );
 
-export const placeSummarySchema = named(
+export const locationSummarySchema = named(
   'PlaceSummary',
   'Results of the nodes of one provider or region.',
   z.strictObject({

@@ -15,8 +15,8 @@ import {
   errorsSummarySchema,
   fileSummarySchema,
   integritySummarySchema,
+  locationSummarySchema,
   nodeSummarySchema,
-  placeSummarySchema,
   requestsSummarySchema,
   webrtcSummarySchema,
 } from './summary-sections.ts';
@@ -135,7 +135,7 @@ export const summarySchema = named(
     }),
     errors: errorsSummarySchema,
     nodes: z.array(nodeSummarySchema),
-    places: z.array(placeSummarySchema).describe('Results by provider and by region, if the nodes differ in these labels.'),
+    places: z.array(locationSummarySchema).describe('Results by provider and by region, if the nodes differ in these labels.'),
     events: z.array(named('EventSummary', 'An event in the swarm.', z.strictObject(noteFields))),
     integrity: integritySummarySchema,
     spending: nullable(spendingSchema),

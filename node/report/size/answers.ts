@@ -4,9 +4,9 @@
 
 import type { ExitName } from '../../base/errors.ts';
 import { mean, sum } from '../numbers.ts';
-import { bracketOf, standingOf } from './search.ts';
-import { isOpen } from './trial.ts';
-import type { Sizing, Step } from './types.ts';
+import { bracketOf, latestStepPerLoad } from './search.ts';
+import { needsMoreSamples } from './trial.ts';
+import type { SearchStep, Sizing } from './types.ts';
 import { fitUsl } from './usl.ts';
 
 /**
@@ -17,14 +17,18 @@ export const MISFIT_MAX = 0.05;
 /** A multiple of the highest measured load. */
 const EXTRAPOLATION_MAX = 2;
 
-export const isOfTarget = ({ outcome }: Step): boolean => outcome === 'held' || outcome === 'broke';
+export const measuresTarget = ({ outcome }: SearchStep): boolean => outcome === 'held' || outcome === 'broke';
 
 /** Whether a step that held is confirmed: it held for the full time and has enough samples. */
-export const isShown = ({ isConfirmation, thresholds }: Step): boolean => isConfirmation && !thresholds.some(isOpen);
+export const isStepConfirmed = ({ isConfirmation, thresholds }: SearchStep): boolean =>
+  isConfirmation && !thresholds.some(needsMoreSamples);
 
-export function answersOf(steps: readonly Step[], wanted: number | undefined): Pick<Sizing, 'carries' | 'limit' | 'fit' | 'need'> {
+export function searchResultsOf(
+  steps: readonly SearchStep[],
+  wanted: number | undefined,
+): Pick<Sizing, 'carries' | 'limit' | 'fit' | 'need'> {
   const { carries, limit } = bracketOf(steps);
-  const measured = standingOf(steps).filter(isOfTarget);
+  const measured = latestStepPerLoad(steps).filter(measuresTarget);
   const fitted = fitUsl(measured);
   const fit = fitted?.fit ?? null;
   if (wanted === undefined || carries === null) return { carries, limit, fit, need: null };
@@ -34,18 +38,18 @@ export function answersOf(steps: readonly Step[], wanted: number | undefined): P
   const reach = broke !== null && fit?.peakLoad === null ? highest : EXTRAPOLATION_MAX * highest;
   // The model never reaches zero throughput, so such a step is in neither the fit nor its deviation.
   const hasCollapsed = measured.some(({ outcome, throughputPerS }) => outcome === 'broke' && throughputPerS === 0);
-  const isLawful = fitted !== null && !hasCollapsed && fitted.fit.misfit <= MISFIT_MAX && wanted >= 1 && wanted <= reach;
+  const isModelValid = fitted !== null && !hasCollapsed && fitted.fit.misfit <= MISFIT_MAX && wanted >= 1 && wanted <= reach;
   const need = {
     load: wanted,
     times: { low: broke === null ? null : wanted / broke.load, high: wanted / carries.load },
-    throughputPerS: isLawful ? fitted.throughputAt(wanted) : null,
+    throughputPerS: isModelValid ? fitted.throughputAt(wanted) : null,
     isExtrapolated: wanted > highest,
   };
   return { carries, limit, fit, need };
 }
 
 /** Estimates the CPU cores used at a load by linear regression over the steps that held. Returns null if no step held. */
-export function generatorCores(steps: readonly Step[], wanted: number): number | null {
+export function generatorCores(steps: readonly SearchStep[], wanted: number): number | null {
   const { carries } = bracketOf(steps);
   if (carries === null) return null;
   const held = steps.filter(({ outcome }) => outcome === 'held');
@@ -57,12 +61,12 @@ export function generatorCores(steps: readonly Step[], wanted: number): number |
   return idle >= 0 && slope * carries.load > idle ? idle + slope * wanted : (carries.cpuCores * wanted) / carries.load;
 }
 
-export function exitOf({ ending, carries, limit, need }: Sizing): ExitName {
+export function sizingExitOf({ ending, carries, limit, need }: Sizing): ExitName {
   if (ending === 'interrupted') return 'stoppedByOperator';
   if (ending === 'swarm-failed') return 'abortedBySwarm';
-  const isAnswered = carries !== null && isShown(carries);
-  if (isAnswered && need !== null && need.times.high <= 1) return 'pass';
+  const hasResult = carries !== null && isStepConfirmed(carries);
+  if (hasResult && need !== null && need.times.high <= 1) return 'pass';
   if (limit?.outcome === 'generator') return 'generatorOverloaded';
   if (ending === 'out-of-time') return 'budgetReached';
-  return isAnswered && need === null ? 'pass' : 'thresholdFailed';
+  return hasResult && need === null ? 'pass' : 'thresholdFailed';
 }

@@ -3,8 +3,8 @@
 // in proportion to its overlap.
 
 import type { NodeId } from '../../core/messages.ts';
-import { type Aggregate, absorb, createAggregate } from '../aggregate.ts';
-import { select } from '../aggregate-read.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate } from '../aggregate.ts';
+import { selectMetric } from '../aggregate-read.ts';
 import { METRIC } from '../builtin-metrics.ts';
 import { metricsNamed, recordedNames } from '../call-names.ts';
 import { FAULT_METRICS } from '../fault-metrics.ts';
@@ -12,8 +12,8 @@ import { sum } from '../numbers.ts';
 import { addSums, type RequestRules, type RequestSums, requestCount, requestName } from '../request-tally.ts';
 import type { MetricDeclaration, RequestRows, Window } from '../stats-types.ts';
 import { evaluateThresholds } from '../threshold-eval.ts';
-import { holds, type Threshold } from '../threshold-syntax.ts';
-import type { Judged, Second } from './types.ts';
+import { satisfiesThreshold, type Threshold } from '../threshold-syntax.ts';
+import type { EvaluatedThreshold, SwarmSecond } from './types.ts';
 
 export interface NodeWindow {
   readonly node: NodeId;
@@ -21,13 +21,13 @@ export interface NodeWindow {
 }
 
 /** Fraction of one node's second that may be missing. */
-const MISSING_SHARE_MAX = 0.25;
-const OF_THE_PLAN = new Set([METRIC.active, METRIC.planned, METRIC.cost, METRIC.costPerHour, ...FAULT_METRICS.map(({ name }) => name)]);
+const MISSING_FRACTION_MAX = 0.25;
+const PLAN_METRICS = new Set([METRIC.active, METRIC.planned, METRIC.cost, METRIC.costPerHour, ...FAULT_METRICS.map(({ name }) => name)]);
 
 /** Excludes thresholds on faults, cost or the size of the load. Also excludes minimum counts, which fail when the load is too low. */
-export function isAboutCapacity({ metric, aggregation, operator, limit }: Threshold, metrics: readonly MetricDeclaration[]): boolean {
+export function isCapacityThreshold({ metric, aggregation, operator, limit }: Threshold, metrics: readonly MetricDeclaration[]): boolean {
   const isAmount = aggregation.name === 'count' || metricsNamed(metric, metrics)[0]?.kind === 'counter';
-  return !OF_THE_PLAN.has(metric) && (!isAmount || holds(operator, 0, limit));
+  return !PLAN_METRICS.has(metric) && (!isAmount || satisfiesThreshold(operator, 0, limit));
 }
 
 function requestsIn({ series }: Window, rules: RequestRules): { good: number; answered: number; sumMs: number } {
@@ -49,15 +49,20 @@ function requestsIn({ series }: Window, rules: RequestRules): { good: number; an
   return { good, answered: sum(all.map(({ answered }) => answered)), sumMs };
 }
 
-export interface Reading {
+export interface SecondAggregationConfig {
   readonly rules: RequestRules;
   /** Groups without an arrival rate. In the other groups, an endpoint is expected to leave when it finishes. */
   readonly userGroups: ReadonlySet<string>;
 }
 
 /** Aggregates the second that starts at `fromMs` (swarm time) over the nodes that generate load. */
-export function secondOf(windows: readonly NodeWindow[], nodes: ReadonlySet<NodeId>, fromMs: number, reading: Reading): Second {
-  const { rules, userGroups } = reading;
+export function aggregateSecond(
+  windows: readonly NodeWindow[],
+  nodes: ReadonlySet<NodeId>,
+  fromMs: number,
+  config: SecondAggregationConfig,
+): SwarmSecond {
+  const { rules, userGroups } = config;
   const parts = windows.flatMap(({ node, window }) => {
     const insideMs = Math.min(fromMs + 1000, window.startMs + window.durationMs) - Math.max(fromMs, window.startMs);
     return insideMs > 0 && nodes.has(node) ? [{ ...window, ...requestsIn(window, rules), insideMs }] : [];
@@ -70,7 +75,7 @@ export function secondOf(windows: readonly NodeWindow[], nodes: ReadonlySet<Node
     ...health.tainted,
     ...errors.filter(({ side }) => side === 'generator').map(({ cause }) => cause),
   ]);
-  if (level(() => 1) < nodes.size - MISSING_SHARE_MAX) tainted.push('measurements are missing');
+  if (level(() => 1) < nodes.size - MISSING_FRACTION_MAX) tainted.push('measurements are missing');
   return {
     throughputPerS: amount(({ good }) => good),
     latencyMs: answered === 0 ? null : amount(({ sumMs }) => sumMs) / answered,
@@ -83,13 +88,13 @@ export function secondOf(windows: readonly NodeWindow[], nodes: ReadonlySet<Node
   };
 }
 
-export interface Criteria {
+export interface CapacityCriteria {
   readonly thresholds: readonly Threshold[];
   readonly metrics: readonly MetricDeclaration[];
 }
 
 /** Maps each rate that records a successful call only at its end to the metric that counts the same calls at their start. */
-const BEGUN_IN = new Map([
+const START_METRICS = new Map([
   ['call_failed', 'calls'],
   ['sip_call_failed', 'sip_calls'],
   ['h323_call_failed', 'h323_calls'],
@@ -97,24 +102,39 @@ const BEGUN_IN = new Map([
 ]);
 
 /** Adds the sample count to the result for a rate. A call that has started and not failed counts as successful. */
-function withSamples(result: Judged, { metric, tags, operator }: Threshold, aggregate: Aggregate, { metrics }: Criteria): Judged {
+function withSamples(
+  result: EvaluatedThreshold,
+  { metric, tags, operator }: Threshold,
+  aggregate: Aggregate,
+  { metrics }: CapacityCriteria,
+): EvaluatedThreshold {
   if (metricsNamed(metric, metrics)[0]?.kind !== 'rate') return result;
   const countsOf = (name: string): { pass: number; total: number } => {
-    const found = select(aggregate, name, tags, recordedNames(name, metrics));
+    const found = selectMetric(aggregate, name, tags, recordedNames(name, metrics));
     return found?.kind === 'rate' ? found : { pass: 0, total: found?.kind === 'counter' ? found.sum : 0 };
   };
   const { pass, total } = countsOf(metric);
-  const samples = Math.max(total, countsOf(BEGUN_IN.get(metric) ?? metric).total);
+  const samples = Math.max(total, countsOf(START_METRICS.get(metric) ?? metric).total);
   if (samples === 0) return result;
-  return { ...result, samples, observed: pass / samples, state: holds(operator, pass / samples, result.limit) ? 'pass' : 'fail' };
+  return {
+    ...result,
+    samples,
+    observed: pass / samples,
+    state: satisfiesThreshold(operator, pass / samples, result.limit) ? 'pass' : 'fail',
+  };
 }
 
 /** Evaluates the thresholds on the windows whose midpoint lies in this range of swarm time. */
-export function judgeStretch(windows: readonly NodeWindow[], criteria: Criteria, fromMs: number, untilMs: number): Judged[] {
+export function evaluateInterval(
+  windows: readonly NodeWindow[],
+  criteria: CapacityCriteria,
+  fromMs: number,
+  untilMs: number,
+): EvaluatedThreshold[] {
   const aggregate = createAggregate({ isWinner: () => true });
   for (const { node, window } of windows) {
     const middleMs = window.startMs + window.durationMs / 2;
-    if (middleMs >= fromMs && middleMs < untilMs) absorb(aggregate, node, window);
+    if (middleMs >= fromMs && middleMs < untilMs) addWindowToAggregate(aggregate, node, window);
   }
   const results = evaluateThresholds(aggregate, criteria.thresholds, { elapsedMs: untilMs - fromMs, metrics: criteria.metrics });
   return results.map((result, at) => withSamples(result, criteria.thresholds[at]!, aggregate, criteria));

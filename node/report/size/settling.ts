@@ -3,10 +3,10 @@
 // 1941), so that neither a trend nor the burst after a load change counts as noise.
 
 import { mean, sum } from '../numbers.ts';
-import type { Second } from './types.ts';
+import type { SwarmSecond } from './types.ts';
 
 /** With a larger tolerance, a slowly growing queue would count as steady. */
-const DRIFT_SHARE = 0.05;
+const DRIFT_FRACTION = 0.05;
 const LATENCY_MS_MIN = 2;
 const STANDARD_ERRORS = 3;
 /** The median absolute difference of two normally distributed values, in standard deviations. */
@@ -25,16 +25,16 @@ function directionOf(values: readonly number[], tolerance: number): 'rises' | 'f
 export type Drift = `${'latency' | 'throughput' | 'the number of endpoints'} ${'rises' | 'falls'}`;
 
 /** Returns null if the interval is steady. */
-export function driftOf(seconds: readonly Second[]): Drift | null {
+export function driftOf(seconds: readonly SwarmSecond[]): Drift | null {
   const latencies = seconds.flatMap(({ latencyMs }) => latencyMs ?? []);
   const throughputs = seconds.map(({ throughputPerS }) => throughputPerS);
   const actives = seconds.map(({ active }) => active);
   // Departures must match arrivals, regardless of how many endpoints are already active.
   const arrivalsOfHalf = sum(seconds.map(({ started }) => started)) / 2;
   const signals = [
-    ['latency', latencies, Math.max(LATENCY_MS_MIN, DRIFT_SHARE * mean(latencies))],
-    ['throughput', throughputs, DRIFT_SHARE * mean(throughputs)],
-    ['the number of endpoints', actives, Math.max(1, DRIFT_SHARE * arrivalsOfHalf)],
+    ['latency', latencies, Math.max(LATENCY_MS_MIN, DRIFT_FRACTION * mean(latencies))],
+    ['throughput', throughputs, DRIFT_FRACTION * mean(throughputs)],
+    ['the number of endpoints', actives, Math.max(1, DRIFT_FRACTION * arrivalsOfHalf)],
   ] as const;
   for (const [name, values, tolerance] of signals) {
     const direction = directionOf(values, tolerance);

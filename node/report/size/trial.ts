@@ -3,62 +3,62 @@
 // is held longer if it must be confirmed, if it failed during warm-up, or if a rate is within sampling noise of its
 // limit.
 
-import { shareFigure } from '../compare-chance.ts';
+import { proportionEstimate } from '../compare-chance.ts';
 import { mean } from '../numbers.ts';
 import { formatMeasured, formatNumber } from '../units.ts';
 import { driftOf } from './settling.ts';
-import type { Change, Judged, Outcome, SearchPorts, SearchRules, Second, Step } from './types.ts';
+import type { EvaluatedThreshold, LoadChange, SearchConfig, SearchPorts, SearchStep, SearchStepOutcome, SwarmSecond } from './types.ts';
 
 export interface TrialInit {
-  readonly rules: SearchRules;
+  readonly rules: SearchConfig;
   readonly load: number;
-  readonly change: Change;
+  readonly change: LoadChange;
   readonly mustConfirm: boolean;
   /** Until a load has held, a failure may be caused by the backlog of the previous step. */
   readonly mayBeBacklog: boolean;
   /** Requests continued at a load that held, so they are not made only when endpoints start. */
-  readonly hasFlow: boolean;
+  readonly hasSteadyTraffic: boolean;
   /** Threshold results of the highest load that held. */
-  readonly earlier: readonly Judged[];
+  readonly previousThresholds: readonly EvaluatedThreshold[];
 }
 
 export interface Trial extends TrialInit {
   /** The last `holdS` seconds at this load. */
-  readonly stretch: Second[];
+  readonly interval: SwarmSecond[];
   /** Taint reasons of all seconds since the load change began. */
   readonly taints: Set<string>;
   failedUsers: number;
   /** The second from which all samples count, or null during warm-up. */
   sinceS: number | null;
   /** The first failure during warm-up. */
-  excused: string | null;
+  warmUpFailure: string | null;
 }
 
 /** Null means that it is too early to decide. */
-type Verdict = readonly [outcome: Outcome, why: string] | null;
+type Verdict = readonly [outcome: SearchStepOutcome, why: string] | null;
 
 /** An overloaded generator makes results worse, never better, so a load may hold despite a few tainted seconds. */
-export const TAINTED_SHARE_MAX = 0.2;
+export const TAINTED_FRACTION_MAX = 0.2;
 /** If more users are missing, the thresholds describe a lower load than the nominal one. */
-export const ABSENT_SHARE_MAX = 0.05;
+export const ABSENT_FRACTION_MAX = 0.05;
 /** Number of intervals that confirm a load. By default this is one minute, after which unanswered calls have timed out. */
 const CONFIRMING_HOLDS = 6;
 
 export function beginTrial(init: TrialInit): Trial {
-  return { ...init, stretch: [], taints: new Set(), failedUsers: 0, sinceS: null, excused: null };
+  return { ...init, interval: [], taints: new Set(), failedUsers: 0, sinceS: null, warmUpFailure: null };
 }
 
 /** Adds the second `atS` after T0. Returns whether a full interval at this load is available. */
-export function take(trial: Trial, atS: number, second: Second): boolean {
-  const { change, stretch, rules } = trial;
+export function addTrialSecond(trial: Trial, atS: number, second: SwarmSecond): boolean {
+  const { change, interval, rules } = trial;
   if (atS < change.beginS) return false;
   for (const reason of second.tainted) trial.taints.add(reason);
   trial.failedUsers += second.failed;
-  if (atS >= change.fullS && stretch.push(second) > rules.holdS) stretch.shift();
-  return stretch.length === rules.holdS;
+  if (atS >= change.fullS && interval.push(second) > rules.holdS) interval.shift();
+  return interval.length === rules.holdS;
 }
 
-export function judgedText({ selector, expression, observed, limit, unit, samples }: Judged): string {
+export function formatEvaluatedThreshold({ selector, expression, observed, limit, unit, samples }: EvaluatedThreshold): string {
   const of = samples === undefined ? '' : ` of ${formatNumber(samples)}`;
   return `${selector} ${expression}, ${observed === null ? 'no samples' : `observed ${formatMeasured(observed, limit, unit)}${of}`}`;
 }
@@ -67,108 +67,117 @@ export function judgedText({ selector, expression, observed, limit, unit, sample
  * For a rate: whether its limit lies within the confidence interval for this sample count. Limits of 0 and 1 are
  * exempt, because no sample count can prove "never" or "always".
  */
-export function hasTooFew({ observed, limit, samples }: Judged): boolean {
+export function hasTooFewSamples({ observed, limit, samples }: EvaluatedThreshold): boolean {
   if (observed === null || samples === undefined || limit <= 0 || limit >= 1) return false;
-  const { below, above } = shareFigure(observed * samples, samples);
+  const { below, above } = proportionEstimate(observed * samples, samples);
   return observed - below < limit && limit < observed + above;
 }
 
 /** There are too few samples, and waiting will provide more. */
-export const isOpen = (judged: Judged): boolean => hasTooFew(judged) && judged.isRare !== true;
+export const needsMoreSamples = (judged: EvaluatedThreshold): boolean => hasTooFewSamples(judged) && judged.isRare !== true;
 
 /** A target that hangs produces no samples, and therefore fails no threshold. */
-export const isSilent = ({ stretch, hasFlow }: Trial): boolean => hasFlow && stretch.every(({ throughputPerS }) => throughputPerS === 0);
+export const isTargetSilent = ({ interval, hasSteadyTraffic }: Trial): boolean =>
+  hasSteadyTraffic && interval.every(({ throughputPerS }) => throughputPerS === 0);
 
-export const absentOf = ({ stretch }: Trial): number => Math.round(mean(stretch.map(({ absent }) => absent)));
+export const absentUserCount = ({ interval }: Trial): number => Math.round(mean(interval.map(({ absent }) => absent)));
 
 /**
  * A metric that has samples only when endpoints start is evaluated on the endpoints started for this step. If they
  * produced no samples, the earlier result is kept.
  */
-function thresholdsOf({ rules, change, sinceS, earlier }: Trial, untilS: number, { judge }: SearchPorts): readonly Judged[] {
-  const recent = judge(untilS - rules.holdS, untilS);
-  const counted = sinceS === null ? recent : judge(sinceS, untilS);
+function thresholdsOf(
+  { rules, change, sinceS, previousThresholds }: Trial,
+  untilS: number,
+  { evaluate }: SearchPorts,
+): readonly EvaluatedThreshold[] {
+  const recent = evaluate(untilS - rules.holdS, untilS);
+  const counted = sinceS === null ? recent : evaluate(sinceS, untilS);
   // With an arrival rate, samples keep coming, however slowly.
   const samplesMin = rules.isWhole ? rules.holdS : 0;
   const areRare = recent.map(({ state, samples = samplesMin }) => state === 'no-samples' || samples < samplesMin);
   if (!areRare.includes(true)) return counted;
-  return judge(change.beginS, untilS).map((whole, at) => {
+  return evaluate(change.beginS, untilS).map((whole, at) => {
     if (!areRare[at]) return counted[at]!;
-    return whole.state === 'no-samples' && earlier[at]?.isRare ? earlier[at] : { ...whole, isRare: true };
+    return whole.state === 'no-samples' && previousThresholds[at]?.isRare ? previousThresholds[at] : { ...whole, isRare: true };
   });
 }
 
-const ofGenerator = (reasons: Iterable<string>): Verdict => ['generator', [...new Set(reasons)].join(', ')];
+const generatorVerdict = (reasons: Iterable<string>): Verdict => ['generator', [...new Set(reasons)].join(', ')];
 
 /** Returns the current problem with this load, whether it is transient or not. */
-function flawOf(trial: Trial, thresholds: readonly Judged[], isFinal: boolean): Verdict {
-  const { stretch, taints, load } = trial;
-  const failed = thresholds.filter((each) => each.state === 'fail' && (isFinal || !isOpen(each)));
+function findProblem(trial: Trial, thresholds: readonly EvaluatedThreshold[], isFinal: boolean): Verdict {
+  const { interval, taints, load } = trial;
+  const failed = thresholds.filter((each) => each.state === 'fail' && (isFinal || !needsMoreSamples(each)));
   const lasting = failed.find(({ isRare }) => !isRare);
-  const tainted = stretch.filter((second) => second.tainted.length > 0);
-  if (tainted.length > (lasting !== undefined || isSilent(trial) ? 0 : TAINTED_SHARE_MAX * stretch.length))
-    return ofGenerator(tainted.flatMap((second) => second.tainted));
-  if (lasting !== undefined) return ['broke', judgedText(lasting)];
-  if (isSilent(trial)) return ['broke', 'no request succeeds'];
-  const absent = absentOf(trial);
+  const tainted = interval.filter((second) => second.tainted.length > 0);
+  if (tainted.length > (lasting !== undefined || isTargetSilent(trial) ? 0 : TAINTED_FRACTION_MAX * interval.length))
+    return generatorVerdict(tainted.flatMap((second) => second.tainted));
+  if (lasting !== undefined) return ['broke', formatEvaluatedThreshold(lasting)];
+  if (isTargetSilent(trial)) return ['broke', 'no request succeeds'];
+  const absent = absentUserCount(trial);
   const lost = Math.min(absent, Math.round(trial.failedUsers));
-  if (failed.length > 0 || lost > ABSENT_SHARE_MAX * load) {
-    if (taints.size > 0) return ofGenerator(taints);
-    return ['broke', failed[0] === undefined ? `${lost} of the users failed` : judgedText(failed[0])];
+  if (failed.length > 0 || lost > ABSENT_FRACTION_MAX * load) {
+    if (taints.size > 0) return generatorVerdict(taints);
+    return ['broke', failed[0] === undefined ? `${lost} of the users failed` : formatEvaluatedThreshold(failed[0])];
   }
   const empty = thresholds.find(({ state }) => state === 'no-samples');
-  if (empty !== undefined) return ['unjudged', judgedText(empty)];
-  return absent > Math.max(1, ABSENT_SHARE_MAX * load) ? ['unsettled', `${absent} users had failed or finished`] : null;
+  if (empty !== undefined) return ['unjudged', formatEvaluatedThreshold(empty)];
+  return absent > Math.max(1, ABSENT_FRACTION_MAX * load) ? ['unsettled', `${absent} users had failed or finished`] : null;
 }
 
-function warmUp(trial: Trial, thresholds: readonly Judged[], untilS: number): Verdict {
-  const { stretch, rules, change, mayBeBacklog } = trial;
+function warmUp(trial: Trial, thresholds: readonly EvaluatedThreshold[], untilS: number): Verdict {
+  const { interval, rules, change, mayBeBacklog } = trial;
   const spentS = untilS - change.fullS;
-  const drift = driftOf(stretch);
-  const flaw: Verdict = flawOf(trial, thresholds, false) ?? (drift === null ? null : ['unsettled', `${drift} after ${spentS} s`]);
-  if (flaw === null) {
+  const drift = driftOf(interval);
+  const problem: Verdict = findProblem(trial, thresholds, false) ?? (drift === null ? null : ['unsettled', `${drift} after ${spentS} s`]);
+  if (problem === null) {
     trial.sinceS = untilS - rules.holdS;
     return hold(trial, thresholds, untilS, rules.holdS);
   }
-  const [outcome, why] = flaw;
-  if (outcome === 'broke') trial.excused ??= why;
-  const mayMend = mayBeBacklog || isSilent(trial) || drift === 'latency falls' || drift === 'throughput rises';
-  const isSure = outcome === 'broke' ? !mayMend : stretch.filter(({ tainted }) => tainted.length > 0).length > stretch.length / 2;
+  const [outcome, why] = problem;
+  if (outcome === 'broke') trial.warmUpFailure ??= why;
+  const mayRecover = mayBeBacklog || isTargetSilent(trial) || drift === 'latency falls' || drift === 'throughput rises';
+  const isSure = outcome === 'broke' ? !mayRecover : interval.filter(({ tainted }) => tainted.length > 0).length > interval.length / 2;
   // Wait two intervals. The search never goes above a load that failed, so a single glitch could otherwise halve the
   // result.
-  return spentS >= (isSure ? 2 * rules.holdS : rules.patienceS) ? flaw : null;
+  return spentS >= (isSure ? 2 * rules.holdS : rules.patienceS) ? problem : null;
 }
 
-function hold(trial: Trial, thresholds: readonly Judged[], untilS: number, heldS: number): Verdict {
-  const { rules, change, mustConfirm, excused } = trial;
+function hold(trial: Trial, thresholds: readonly EvaluatedThreshold[], untilS: number, heldS: number): Verdict {
+  const { rules, change, mustConfirm, warmUpFailure } = trial;
   const confirmingS = CONFIRMING_HOLDS * rules.holdS;
   const isFinal = heldS >= (mustConfirm ? 2 : 1) * confirmingS;
-  const flaw = flawOf(trial, thresholds, isFinal);
-  if (flaw?.[0] === 'generator' && untilS - change.fullS < rules.patienceS) {
+  const problem = findProblem(trial, thresholds, isFinal);
+  if (problem?.[0] === 'generator' && untilS - change.fullS < rules.patienceS) {
     trial.sinceS = null;
     return null;
   }
-  if (flaw !== null) return flaw;
-  if ((mustConfirm || excused !== null) && heldS < confirmingS) return null;
+  if (problem !== null) return problem;
+  if ((mustConfirm || warmUpFailure !== null) && heldS < confirmingS) return null;
   // While the load is still rising, a rate without failures needs no statistical proof, because a higher load will
   // provide it.
-  const isAwaited = (each: Judged): boolean => isOpen(each) && (mustConfirm || each.state === 'fail' || !Number.isInteger(each.observed));
+  const isAwaited = (each: EvaluatedThreshold): boolean =>
+    needsMoreSamples(each) && (mustConfirm || each.state === 'fail' || !Number.isInteger(each.observed));
   if (!isFinal && thresholds.some(isAwaited)) return null;
-  const absent = absentOf(trial);
-  const despite = [excused === null ? [] : `not during warm-up: ${excused}`, absent === 0 ? [] : `without ${absent} of the users`];
+  const absent = absentUserCount(trial);
+  const despite = [
+    warmUpFailure === null ? [] : `not during warm-up: ${warmUpFailure}`,
+    absent === 0 ? [] : `without ${absent} of the users`,
+  ];
   return ['held', despite.flat().join('; ')];
 }
 
 /** Returns the finished step, or null while the trial continues. The trial must have a full interval. */
-export function maybeConclude(trial: Trial, untilS: number, ports: SearchPorts): Step | null {
-  const { rules, load, stretch, sinceS } = trial;
+export function tryConcludeTrial(trial: Trial, untilS: number, ports: SearchPorts): SearchStep | null {
+  const { rules, load, interval, sinceS } = trial;
   // Evaluate once per interval. Each evaluation reads all windows so far, and is another opportunity to pass by luck.
   if (sinceS !== null && (untilS - sinceS) % rules.holdS !== 0) return null;
   const thresholds = thresholdsOf(trial, untilS, ports);
   const verdict = sinceS === null ? warmUp(trial, thresholds, untilS) : hold(trial, thresholds, untilS, untilS - sinceS);
   if (verdict === null) return null;
   const [outcome, why] = verdict;
-  const latencies = stretch.flatMap(({ latencyMs }) => latencyMs ?? []);
+  const latencies = interval.flatMap(({ latencyMs }) => latencyMs ?? []);
   return {
     load,
     outcome,
@@ -176,9 +185,9 @@ export function maybeConclude(trial: Trial, untilS: number, ports: SearchPorts):
     isConfirmation: trial.mustConfirm,
     fromS: sinceS ?? untilS - rules.holdS,
     untilS,
-    throughputPerS: mean(stretch.map(({ throughputPerS }) => throughputPerS)),
+    throughputPerS: mean(interval.map(({ throughputPerS }) => throughputPerS)),
     latencyMs: latencies.length === 0 ? null : mean(latencies),
-    cpuCores: mean(stretch.map(({ cpuCores }) => cpuCores)),
+    cpuCores: mean(interval.map(({ cpuCores }) => cpuCores)),
     thresholds,
   };
 }

@@ -4,7 +4,7 @@
 
 import type { ThresholdResult } from '../summary-types.ts';
 
-export interface SearchRules {
+export interface SearchConfig {
   readonly from: number;
   readonly upTo: number;
   /** True if the load is a number of endpoints, false if it is a rate. */
@@ -18,17 +18,17 @@ export interface SearchRules {
 
 export interface SearchPorts {
   /** Evaluates the thresholds over this range of seconds after T0. */
-  judge(fromS: number, untilS: number): readonly Judged[];
+  evaluate(fromS: number, untilS: number): readonly EvaluatedThreshold[];
   /** Sets the load. Returns the second in which the change begins and the first second at the full load. */
-  order(load: number): Change;
+  setLoad(load: number): LoadChange;
 }
 
-export interface Change {
+export interface LoadChange {
   readonly beginS: number;
   readonly fullS: number;
 }
 
-export interface Judged extends ThresholdResult {
+export interface EvaluatedThreshold extends ThresholdResult {
   /** For a rate: the number of samples. */
   readonly samples?: number;
   /**
@@ -39,7 +39,7 @@ export interface Judged extends ThresholdResult {
 }
 
 /** One second of measurements, aggregated over all nodes. */
-export interface Second {
+export interface SwarmSecond {
   readonly throughputPerS: number;
   /** Mean over all requests, or null if no request got a response. */
   readonly latencyMs: number | null;
@@ -54,11 +54,11 @@ export interface Second {
 }
 
 /** Only `broke` counts against the target. `unjudged` means that a threshold had no samples. */
-export type Outcome = 'held' | 'broke' | 'generator' | 'unsettled' | 'unjudged';
+export type SearchStepOutcome = 'held' | 'broke' | 'generator' | 'unsettled' | 'unjudged';
 
-export interface Step {
+export interface SearchStep {
   readonly load: number;
-  readonly outcome: Outcome;
+  readonly outcome: SearchStepOutcome;
   /** The reason for the outcome. For a step that held: its caveats, if any. */
   readonly why: string;
   /** The step had to hold for the full confirmation time. Of two steps at the same load, the later one counts. */
@@ -69,10 +69,10 @@ export interface Step {
   readonly throughputPerS: number;
   readonly latencyMs: number | null;
   readonly cpuCores: number;
-  readonly thresholds: readonly Judged[];
+  readonly thresholds: readonly EvaluatedThreshold[];
 }
 
-export type Ending = 'done' | 'not-recovered' | 'out-of-time' | 'interrupted' | 'swarm-failed';
+export type SearchEndReason = 'done' | 'not-recovered' | 'out-of-time' | 'interrupted' | 'swarm-failed';
 
 /** A value with its 95% confidence interval. */
 export interface Estimate {
@@ -81,7 +81,7 @@ export interface Estimate {
   readonly high: number;
 }
 
-export interface Fit {
+export interface UslFit {
   /** Throughput at a load of 1 (lambda), contention (sigma) and coherency (kappa). */
   readonly lambda: Estimate;
   readonly sigma: Estimate;
@@ -93,7 +93,7 @@ export interface Fit {
   readonly curve: readonly (Estimate & { readonly load: number })[];
 }
 
-export interface Need {
+export interface RequiredCapacity {
   readonly load: number;
   /** The load as a multiple of the current capacity. `low` is null if the target's limit was not found. */
   readonly times: { readonly low: number | null; readonly high: number };
@@ -103,7 +103,7 @@ export interface Need {
 }
 
 /** Each endpoint type's fraction of the generator's CPU time, or the reason why it could not be measured. */
-export type Split = { readonly shares: ReadonlyMap<string, Estimate> } | { readonly why: string };
+export type CpuSplit = { readonly shares: ReadonlyMap<string, Estimate> } | { readonly why: string };
 
 export interface GeneratorSize {
   readonly load: number;
@@ -122,13 +122,13 @@ export interface Sizing {
   readonly scenario: string;
   readonly unit: 'endpoints' | 'rate';
   readonly upTo: number;
-  readonly ending: Ending;
+  readonly ending: SearchEndReason;
   /** `carries` is the highest load that held, and `limit` the lowest load that did not. */
-  readonly carries: Step | null;
-  readonly limit: Step | null;
-  readonly steps: readonly Step[];
-  readonly fit: Fit | null;
-  readonly need: Need | null;
+  readonly carries: SearchStep | null;
+  readonly limit: SearchStep | null;
+  readonly steps: readonly SearchStep[];
+  readonly fit: UslFit | null;
+  readonly need: RequiredCapacity | null;
   readonly generator: GeneratorSize | null;
   readonly notes: readonly string[];
 }

@@ -5,10 +5,10 @@
 
 import { createRng } from '../../base/rng.ts';
 import { sum } from '../numbers.ts';
-import type { Estimate, Fit, Step } from './types.ts';
+import type { Estimate, SearchStep, UslFit } from './types.ts';
 
-type Point = Pick<Step, 'load' | 'throughputPerS'>;
-type Law = Readonly<Record<'lambda' | 'sigma' | 'kappa', number>>;
+type Point = Pick<SearchStep, 'load' | 'throughputPerS'>;
+type UslModel = Readonly<Record<'lambda' | 'sigma' | 'kappa', number>>;
 
 const PARAMETERS = 3;
 export const FIT_POINTS_MIN = PARAMETERS + 2;
@@ -16,12 +16,13 @@ const DRAWS = 400;
 const TAIL = 0.025;
 const CURVE_POINTS = 48;
 /** Extent of the curve, as a multiple of the highest tested load. */
-const CURVE_REACH = 1.25;
+const CURVE_EXTENT = 1.25;
 const TERM_SETS = [[0], [0, 1], [0, 2], [0, 1, 2]];
 
-const throughputOf = ({ lambda, sigma, kappa }: Law, load: number): number => (lambda * load) / (1 + (sigma + kappa * load) * (load - 1));
-const squaresOf = (law: Law, points: readonly Point[]): number =>
-  sum(points.map(({ load, throughputPerS }) => (throughputPerS / throughputOf(law, load) - 1) ** 2));
+const throughputOf = ({ lambda, sigma, kappa }: UslModel, load: number): number =>
+  (lambda * load) / (1 + (sigma + kappa * load) * (load - 1));
+const squaredErrorOf = (model: UslModel, points: readonly Point[]): number =>
+  sum(points.map(({ load, throughputPerS }) => (throughputPerS / throughputOf(model, load) - 1) ** 2));
 
 /**
  * Returns the least-squares weights that combine the columns into a vector of ones. Uses Gauss-Jordan elimination on
@@ -36,45 +37,45 @@ function weightsOf(columns: readonly (readonly number[])[]): number[] {
   return rows.map((row) => row.at(-1)!);
 }
 
-function bestLaw(points: readonly Point[]): Law {
+function fitModel(points: readonly Point[]): UslModel {
   const rows = points.map(({ load, throughputPerS }) => [1, load - 1, load * (load - 1)].map((term) => (term * throughputPerS) / load));
-  const laws = TERM_SETS.map((terms): Law => {
+  const models = TERM_SETS.map((terms): UslModel => {
     const weights = weightsOf(terms.map((term) => rows.map((row) => row[term]!)));
     const weight = (term: number): number => weights[terms.indexOf(term)] ?? 0;
     return { lambda: 1 / weight(0), sigma: weight(1) / weight(0), kappa: weight(2) / weight(0) };
   });
-  const isBetter = (law: Law, best: Law): boolean =>
-    law.lambda > 0 && law.sigma >= 0 && law.kappa >= 0 && squaresOf(law, points) < squaresOf(best, points);
-  return laws.reduce((best, law) => (isBetter(law, best) ? law : best));
+  const isBetter = (model: UslModel, best: UslModel): boolean =>
+    model.lambda > 0 && model.sigma >= 0 && model.kappa >= 0 && squaredErrorOf(model, points) < squaredErrorOf(best, points);
+  return models.reduce((best, model) => (isBetter(model, best) ? model : best));
 }
 
-export interface Fitted {
-  readonly fit: Fit;
+export interface FittedUsl {
+  readonly fit: UslFit;
   throughputAt(load: number): Estimate;
 }
 
 /** Returns null if there are too few points. The model is defined for loads of 1 and above. The result is deterministic. */
-export function fitUsl(all: readonly Point[]): Fitted | null {
+export function fitUsl(all: readonly Point[]): FittedUsl | null {
   const points = all.filter(({ load, throughputPerS }) => load >= 1 && throughputPerS > 0);
   if (points.length < FIT_POINTS_MIN) return null;
-  const law = bestLaw(points);
+  const model = fitModel(points);
   const freedom = points.length - PARAMETERS;
-  const misfit = Math.sqrt(squaresOf(law, points) / freedom);
+  const misfit = Math.sqrt(squaredErrorOf(model, points) / freedom);
   const rng = createRng(1);
   const normal = (): number => Math.sqrt(-2 * Math.log(1 - rng.float())) * Math.cos(2 * Math.PI * rng.float());
   const draws = Array.from({ length: DRAWS }, () => {
     const noise = misfit * Math.sqrt(freedom / sum(Array.from({ length: freedom }, () => normal() ** 2)));
-    return bestLaw(points.map(({ load }) => ({ load, throughputPerS: throughputOf(law, load) * Math.exp(noise * normal()) })));
+    return fitModel(points.map(({ load }) => ({ load, throughputPerS: throughputOf(model, load) * Math.exp(noise * normal()) })));
   });
-  const estimate = (read: (law: Law) => number): Estimate => {
+  const estimate = (read: (model: UslModel) => number): Estimate => {
     const sorted = Float64Array.from(draws, read).sort();
-    return { value: read(law), low: sorted[DRAWS * TAIL]!, high: sorted.at(-1 - DRAWS * TAIL)! };
+    return { value: read(model), low: sorted[DRAWS * TAIL]!, high: sorted.at(-1 - DRAWS * TAIL)! };
   };
   const throughputAt = (load: number): Estimate => estimate((each) => throughputOf(each, load));
   const peak = estimate(({ sigma, kappa }) => Math.sqrt(Math.max(0, 1 - sigma) / kappa));
-  const reach = CURVE_REACH * Math.max(...points.map(({ load }) => load));
+  const reach = CURVE_EXTENT * Math.max(...points.map(({ load }) => load));
   const loads = Array.from({ length: CURVE_POINTS + 1 }, (_, at) => 1 + ((reach - 1) * at) / CURVE_POINTS);
-  const fit: Fit = {
+  const fit: UslFit = {
     lambda: estimate(({ lambda }) => lambda),
     sigma: estimate(({ sigma }) => sigma),
     kappa: estimate(({ kappa }) => kappa),

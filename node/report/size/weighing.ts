@@ -5,51 +5,56 @@
 // listeners).
 
 import { mean, sum } from '../numbers.ts';
-import { studentT } from '../student.ts';
+import { criticalT } from '../student.ts';
 import { driftOf } from './settling.ts';
-import { ABSENT_SHARE_MAX, TAINTED_SHARE_MAX } from './trial.ts';
-import type { Change, Estimate, SearchPorts, SearchRules, Second, Split } from './types.ts';
+import { ABSENT_FRACTION_MAX, TAINTED_FRACTION_MAX } from './trial.ts';
+import type { CpuSplit, Estimate, LoadChange, SearchConfig, SearchPorts, SwarmSecond } from './types.ts';
 
-export interface WeighingPorts extends SearchPorts {
+export interface CpuProfilingPorts extends SearchPorts {
   /** Sets the groups of one type to their part of this load, until the next `setLoad`. */
-  raise(type: string, load: number): Change;
+  raise(type: string, load: number): LoadChange;
 }
 
-export interface WeighedGroup {
+export interface ProfiledGroup {
   readonly type: string;
   /** The group's users, or arrivals per second, at a total load of 1. */
   readonly share: number;
   readonly isWhole: boolean;
 }
 
-export interface Weighing {
-  readonly rules: SearchRules;
+export interface CpuProfiling {
+  readonly rules: SearchConfig;
   readonly load: number;
   /** `raised` is the fraction of a type's endpoints that is absent at the baseline. */
   readonly types: readonly { readonly type: string; readonly raised: number }[];
   /** Per-second CPU core usage for the baseline, for each type, and for the baseline again. */
   readonly cores: number[][];
-  change: Change;
-  stretch: Second[];
-  split: Split | null;
+  change: LoadChange;
+  interval: SwarmSecond[];
+  split: CpuSplit | null;
 }
 
 /** The baseline as a fraction of the load that held. It is not zero, because listeners need a sender. */
-const BASE_SHARE = 0.25;
+const BASELINE_FRACTION = 0.25;
 /** Settling time after a load change. Starting and stopping endpoints costs more CPU than running them. */
-const CALM_S = 2;
+const SETTLE_S = 2;
 /** A fraction with a larger margin of error is discarded. */
 const MARGIN_MAX = 0.25;
 
 /** `load` is the highest load that held. */
-export function beginWeighing(rules: SearchRules, groups: readonly WeighedGroup[], load: number, ports: WeighingPorts): Weighing {
+export function startCpuProfiling(
+  rules: SearchConfig,
+  groups: readonly ProfiledGroup[],
+  load: number,
+  ports: CpuProfilingPorts,
+): CpuProfiling {
   const types = [...Map.groupBy(groups, ({ type }) => type)].map(([type, own]) => {
     const amountAt = (all: number): number => sum(own.map(({ share, isWhole }) => (isWhole ? Math.ceil(share * all) : share * all)));
-    return { type, raised: 1 - amountAt(load * BASE_SHARE) / amountAt(load) };
+    return { type, raised: 1 - amountAt(load * BASELINE_FRACTION) / amountAt(load) };
   });
   const fixed = types.find(({ raised }) => raised === 0);
   const split = fixed === undefined ? null : { why: `${fixed.type} has too few users to vary their number` };
-  return { rules, load, types, cores: [], change: ports.order(load * BASE_SHARE), stretch: [], split };
+  return { rules, load, types, cores: [], change: ports.setLoad(load * BASELINE_FRACTION), interval: [], split };
 }
 
 function varianceOfMean(values: readonly number[]): number {
@@ -61,10 +66,10 @@ function varianceOfMean(values: readonly number[]): number {
  * Computes confidence intervals with the delta method. The variance of each mean comes from its per-second samples, but
  * is at least the variance between the two baselines.
  */
-function splitOf({ types, cores, rules }: Weighing): Split {
+function computeCpuSplit({ types, cores, rules }: CpuProfiling): CpuSplit {
   const [first, last] = [cores[0]!, cores.at(-1)!];
-  const wander = (mean(first) - mean(last)) ** 2 / 2;
-  const varianceOf = (values: readonly number[]): number => Math.max(wander, varianceOfMean(values));
+  const baselineVariance = (mean(first) - mean(last)) ** 2 / 2;
+  const varianceOf = (values: readonly number[]): number => Math.max(baselineVariance, varianceOfMean(values));
   const base = (mean(first) + mean(last)) / 2;
   const costs = types.map(({ raised }, index) => Math.max(0, mean(cores[index + 1]!) - base) / raised);
   const total = sum(costs);
@@ -74,7 +79,7 @@ function splitOf({ types, cores, rules }: Weighing): Split {
     const slopes = types.map(({ raised }, other) => (Number(other === index) - value) / (raised * total));
     const ofTypes = sum(slopes.map((slope, other) => slope ** 2 * varianceOf(cores[other + 1]!)));
     const ofBase = (sum(slopes) ** 2 * (varianceOf(first) + varianceOf(last))) / 4;
-    const margin = studentT(0.05, rules.holdS - 1) * Math.sqrt(ofTypes + ofBase);
+    const margin = criticalT(0.05, rules.holdS - 1) * Math.sqrt(ofTypes + ofBase);
     if (!(margin <= MARGIN_MAX)) return { why: 'the CPU they add is within the measurement noise; increase --hold' };
     shares.set(type, { value, low: Math.max(0, value - margin), high: Math.min(1, value + margin) });
   }
@@ -82,33 +87,33 @@ function splitOf({ types, cores, rules }: Weighing): Split {
 }
 
 /** Returns why this interval does not represent the normal cost of the endpoints, or null if it does. */
-function flawOf({ stretch, load, cores }: Weighing, untilS: number, ports: WeighingPorts): string | null {
-  const tainted = stretch.flatMap((second) => second.tainted.slice(0, 1));
-  if (tainted.length > TAINTED_SHARE_MAX * stretch.length) return tainted[0]!;
-  if (mean(stretch.map(({ absent }) => absent)) > Math.max(1, ABSENT_SHARE_MAX * load)) return 'users had failed or finished';
-  if (ports.judge(untilS - stretch.length, untilS).some(({ state }) => state === 'fail'))
+function findProblem({ interval, load, cores }: CpuProfiling, untilS: number, ports: CpuProfilingPorts): string | null {
+  const tainted = interval.flatMap((second) => second.tainted.slice(0, 1));
+  if (tainted.length > TAINTED_FRACTION_MAX * interval.length) return tainted[0]!;
+  if (mean(interval.map(({ absent }) => absent)) > Math.max(1, ABSENT_FRACTION_MAX * load)) return 'users had failed or finished';
+  if (ports.evaluate(untilS - interval.length, untilS).some(({ state }) => state === 'fail'))
     return cores.length === 0 ? 'the target did not recover' : 'a threshold failed';
-  return driftOf(stretch);
+  return driftOf(interval);
 }
 
 /** Processes the second `atS` after T0. Call it for each second until `split` is set. */
-export function weigh(weighing: Weighing, atS: number, second: Second, ports: WeighingPorts): void {
-  const { rules, load, types, cores, change, stretch } = weighing;
-  if (atS < change.fullS + CALM_S) return;
-  if (stretch.push(second) > rules.holdS) stretch.shift();
-  if (stretch.length < rules.holdS) return;
-  const flaw = flawOf(weighing, atS + 1, ports);
-  if (flaw !== null) {
+export function advanceCpuProfiling(profiling: CpuProfiling, atS: number, second: SwarmSecond, ports: CpuProfilingPorts): void {
+  const { rules, load, types, cores, change, interval } = profiling;
+  if (atS < change.fullS + SETTLE_S) return;
+  if (interval.push(second) > rules.holdS) interval.shift();
+  if (interval.length < rules.holdS) return;
+  const problem = findProblem(profiling, atS + 1, ports);
+  if (problem !== null) {
     const raised = types[cores.length - 1]?.type ?? 'no type';
-    if (atS + 1 - change.fullS >= rules.patienceS) weighing.split = { why: `with ${raised} raised, ${flaw}` };
+    if (atS + 1 - change.fullS >= rules.patienceS) profiling.split = { why: `with ${raised} raised, ${problem}` };
     return;
   }
   const next = types[cores.length];
-  cores.push(stretch.filter(({ tainted }) => tainted.length === 0).map(({ cpuCores }) => cpuCores));
-  weighing.stretch = [];
-  if (cores.length === types.length + 2) weighing.split = splitOf(weighing);
+  cores.push(interval.filter(({ tainted }) => tainted.length === 0).map(({ cpuCores }) => cpuCores));
+  profiling.interval = [];
+  if (cores.length === types.length + 2) profiling.split = computeCpuSplit(profiling);
   else {
-    const lowered = ports.order(load * BASE_SHARE);
-    weighing.change = next === undefined ? lowered : ports.raise(next.type, load);
+    const lowered = ports.setLoad(load * BASELINE_FRACTION);
+    profiling.change = next === undefined ? lowered : ports.raise(next.type, load);
   }
 }

@@ -5,16 +5,16 @@
 // independent.
 
 import { median, sum } from '../numbers.ts';
-import { NORMAL_DEGREES, studentTails } from '../student.ts';
-import { NOISE_MIN, P_MAX, type RunStep, type StepTest, stepsOverRuns } from './steps.ts';
+import { NORMAL_DEGREES, twoTailedPValue } from '../student.ts';
+import { NOISE_MIN, type RunStep, SIGNIFICANCE_LEVEL, type StepTest, stepsOverRuns } from './steps.ts';
 
 /** Indexes of the first and last value. */
-interface Stretch {
+interface RunRange {
   readonly from: number;
   readonly to: number;
 }
 
-export interface RunDrift extends Stretch {
+export interface RunDrift extends RunRange {
   /** The fitted values at `from` and at `to`, due to the drift alone. */
   readonly before: number;
   readonly after: number;
@@ -24,7 +24,7 @@ export interface RunDrift extends Stretch {
   readonly p: number;
 }
 
-export interface Course {
+export interface TrendModel {
   readonly drift: RunDrift | null;
   /** The steps that the drift does not explain. */
   readonly steps: readonly RunStep[];
@@ -34,15 +34,15 @@ export interface Course {
 const DRIFT_RUNS_MIN = 10;
 /** Candidate ranges start and end at the boundaries of this many equal parts. More parts would require a smaller p-value for each range. */
 const PARTS = 6;
-export const ERRORS_95 = 1.96;
+export const Z_95 = 1.96;
 
-function stretchesOf(length: number): Stretch[] {
+function candidateRanges(length: number): RunRange[] {
   const ends = Array.from({ length: PARTS + 1 }, (_, part) => Math.round((part * (length - 1)) / PARTS));
   return ends.flatMap((from) => ends.map((to) => ({ from, to }))).filter(({ from, to }) => to - from + 1 >= DRIFT_RUNS_MIN);
 }
 
 /** Returns null unless the drift is significant after correcting for `tests` tests. Ties are not corrected for, which is conservative. */
-function driftIn(values: readonly number[], { from, to }: Stretch, tests: number): RunDrift | null {
+function driftIn(values: readonly number[], { from, to }: RunRange, tests: number): RunDrift | null {
   const part = values.slice(from, to + 1);
   const { length } = part;
   const slopes = new Float64Array((length * (length - 1)) / 2);
@@ -54,44 +54,48 @@ function driftIn(values: readonly number[], { from, to }: Stretch, tests: number
     }
   }
   const error = Math.sqrt((slopes.length * (2 * length + 5)) / 9);
-  const p = studentTails(Math.max(0, Math.abs(score) - 1) / error, NORMAL_DEGREES) * tests;
-  if (p > P_MAX) return null;
+  const p = twoTailedPValue(Math.max(0, Math.abs(score) - 1) / error, NORMAL_DEGREES) * tests;
+  if (p > SIGNIFICANCE_LEVEL) return null;
   slopes.sort();
   const slopeAt = (errors: number): number => slopes[Math.round((slopes.length - 1 + errors * error) / 2)]!;
   const before = median(part.map((value, index) => value - slopeAt(0) * index));
   const endAt = (errors: number): number => before + slopeAt(errors) * (to - from);
-  return { from, to, before, after: endAt(0), interval: [endAt(-ERRORS_95), endAt(ERRORS_95)], p };
+  return { from, to, before, after: endAt(0), interval: [endAt(-Z_95), endAt(Z_95)], p };
 }
 
-function risenAt(drift: RunDrift | null, index: number): number {
+function driftOffsetAt(drift: RunDrift | null, index: number): number {
   if (drift === null) return 0;
   return (drift.after - drift.before) * Math.min(1, Math.max(0, (index - drift.from) / (drift.to - drift.from)));
 }
 
 /** Fits the steps given a drift. A lower `cost` is better. */
-function courseWith(drift: RunDrift | null, values: readonly number[], test: StepTest): Course & { cost: number } {
+function fitWithDrift(drift: RunDrift | null, values: readonly number[], test: StepTest): TrendModel & { cost: number } {
   const { length } = values;
-  const rest = values.map((value, index) => value - risenAt(drift, index));
+  const rest = values.map((value, index) => value - driftOffsetAt(drift, index));
   const steps = stepsOverRuns(rest, test);
-  const misses = [0, ...steps.map(({ at }) => at)].flatMap((from, index) => {
+  const residuals = [0, ...steps.map(({ at }) => at)].flatMap((from, index) => {
     const level = rest.slice(from, steps[index]?.at);
     const middle = median(level);
     return level.map((value) => Math.abs(value - middle));
   });
   // A drift costs as many parameters as a step, plus one per end inside the sequence, so a tie favors attributing the
   // change to a build.
-  const figures = 2 * steps.length + (drift === null ? 0 : 2 + Number(drift.from > 0) + Number(drift.to < length - 1));
+  const parameterCount = 2 * steps.length + (drift === null ? 0 : 2 + Number(drift.from > 0) + Number(drift.to < length - 1));
   return {
     drift,
-    steps: steps.map((step) => ({ ...step, before: step.before + risenAt(drift, step.at), after: step.after + risenAt(drift, step.at) })),
-    cost: 2 * length * Math.log(Math.max(NOISE_MIN, sum(misses) / length)) + figures * Math.log(length),
+    steps: steps.map((step) => ({
+      ...step,
+      before: step.before + driftOffsetAt(drift, step.at),
+      after: step.after + driftOffsetAt(drift, step.at),
+    })),
+    cost: 2 * length * Math.log(Math.max(NOISE_MIN, sum(residuals) / length)) + parameterCount * Math.log(length),
   };
 }
 
-export function courseOverRuns(values: readonly number[], test: StepTest): Course {
-  const stretches = stretchesOf(values.length);
-  const drifts = stretches.flatMap((stretch) => driftIn(values, stretch, stretches.length * test.figures) ?? []);
-  return [null, ...drifts.filter(({ before, after }) => test.matters(before, after))]
-    .map((drift) => courseWith(drift, values, test))
-    .reduce((best, course) => (course.cost < best.cost ? course : best));
+export function fitTrendModel(values: readonly number[], test: StepTest): TrendModel {
+  const ranges = candidateRanges(values.length);
+  const drifts = ranges.flatMap((range) => driftIn(values, range, ranges.length * test.metricCount) ?? []);
+  return [null, ...drifts.filter(({ before, after }) => test.isRelevant(before, after))]
+    .map((drift) => fitWithDrift(drift, values, test))
+    .reduce((best, model) => (model.cost < best.cost ? model : best));
 }

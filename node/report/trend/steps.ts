@@ -3,9 +3,9 @@
 // until all are significant. In addition, p-values are Bonferroni-corrected for the number of positions and metrics,
 // and a single run that differs from both neighbors is an outlier, not two steps. Runs are assumed to be independent.
 
-import { roughness } from '../analysis/changes-steps.ts';
+import { estimateNoise } from '../analysis/changes-steps.ts';
 import { mean } from '../numbers.ts';
-import { studentT, studentTails } from '../student.ts';
+import { criticalT, twoTailedPValue } from '../student.ts';
 
 export interface RunStep {
   /** Index of the first value at the new level. */
@@ -19,11 +19,11 @@ export interface RunStep {
 }
 
 export interface StepTest {
-  readonly figures: number;
-  readonly matters: (before: number, after: number) => boolean;
+  readonly metricCount: number;
+  readonly isRelevant: (before: number, after: number) => boolean;
 }
 
-export const P_MAX = 0.05;
+export const SIGNIFICANCE_LEVEL = 0.05;
 /** Fewer runs give no usable noise estimate. */
 export const RUNS_MIN = 5;
 const CUTS_MAX = 12;
@@ -65,15 +65,15 @@ function proposedCuts(values: readonly number[]): number[] {
   return cuts;
 }
 
-function testedSteps(values: readonly number[], { figures, matters }: StepTest): RunStep[] {
+function testedSteps(values: readonly number[], { metricCount, isRelevant }: StepTest): RunStep[] {
   // The splits are chosen to minimize the variance within levels, which alone would therefore underestimate the noise.
-  const noiseMin = Math.max(NOISE_MIN, roughness(values));
+  const noiseMin = Math.max(NOISE_MIN, estimateNoise(values));
   for (const cuts = proposedCuts(values); ; ) {
     const levels = cuts.slice(1).map((to, index) => values.slice(cuts[index], to));
     const means = levels.map(mean);
-    const freedom = values.length - levels.length;
+    const degreesOfFreedom = values.length - levels.length;
     const squares = levels.flatMap((level, index) => level.map((value) => (value - means[index]!) ** 2));
-    const noise = Math.max(noiseMin, Math.sqrt((mean(squares) * values.length) / freedom));
+    const noise = Math.max(noiseMin, Math.sqrt((mean(squares) * values.length) / degreesOfFreedom));
     const steps = means.slice(1).map((after, index) => {
       const before = means[index]!;
       const error = noise * Math.sqrt(1 / levels[index]!.length + 1 / levels[index + 1]!.length);
@@ -82,34 +82,37 @@ function testedSteps(values: readonly number[], { figures, matters }: StepTest):
         before,
         after,
         error,
-        p: studentTails((after - before) / error, freedom) * (values.length - 1) * figures,
+        p: twoTailedPValue((after - before) / error, degreesOfFreedom) * (values.length - 1) * metricCount,
       };
     });
-    const [weakest] = steps.filter(({ p, before, after }) => p > P_MAX || !matters(before, after)).sort((left, right) => right.p - left.p);
-    if (weakest === undefined) return steps.map(({ error, ...step }) => ({ ...step, margin: error * studentT(P_MAX, freedom) }));
+    const [weakest] = steps
+      .filter(({ p, before, after }) => p > SIGNIFICANCE_LEVEL || !isRelevant(before, after))
+      .sort((left, right) => right.p - left.p);
+    if (weakest === undefined)
+      return steps.map(({ error, ...step }) => ({ ...step, margin: error * criticalT(SIGNIFICANCE_LEVEL, degreesOfFreedom) }));
     cuts.splice(cuts.indexOf(weakest.at), 1);
   }
 }
 
 /** Returns the steps in order. The last run alone can be a step, because it is not yet known whether the change persists. */
 export function stepsOverRuns(values: readonly number[], test: StepTest): RunStep[] {
-  const reach = 4 * Math.max(NOISE_MIN, roughness(values));
+  const outlierDistance = 4 * Math.max(NOISE_MIN, estimateNoise(values));
   const isOutlier = (index: number): boolean => {
     if (index === values.length - 1) return false;
     const around = [values[index - 1] ?? values[2]!, values[index + 1]!];
     const beyond = Math.max(values[index]! - Math.max(...around), Math.min(...around) - values[index]!);
-    return beyond > Math.max(reach, Math.max(...around) - Math.min(...around));
+    return beyond > Math.max(outlierDistance, Math.max(...around) - Math.min(...around));
   };
   const kept = [...values.keys()].filter((index) => !isOutlier(index));
   // One outlier among the minimum number of runs must not hide a step.
   if (values.length < RUNS_MIN || kept.length < RUNS_MIN - 1) return [];
-  const usual = kept.map((index) => values[index]!);
+  const inliers = kept.map((index) => values[index]!);
   const outliers = values.filter((_, index) => isOutlier(index));
   const isLike = (value: number, { before, after }: RunStep): boolean => (value - before) / (after - before) > 0.5;
   // A final run is not a step if similar outliers have occurred twice before.
-  const isHabit = (step: RunStep): boolean => outliers.filter((value) => isLike(value, step)).length >= 2;
-  return testedSteps(usual, test)
-    .filter((step) => step.at < kept.length - 1 || !isHabit(step))
+  const isRecurringOutlier = (step: RunStep): boolean => outliers.filter((value) => isLike(value, step)).length >= 2;
+  return testedSteps(inliers, test)
+    .filter((step) => step.at < kept.length - 1 || !isRecurringOutlier(step))
     .map((step) => {
       const at = kept[step.at]!;
       // If the metric never recovered from an outlier, the step began there, even though the next run partly reverted it.

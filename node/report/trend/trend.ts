@@ -7,8 +7,8 @@ import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from '..
 import { sum } from '../numbers.ts';
 import type { Summary } from '../summary-types.ts';
 import { formatDuration } from '../units.ts';
-import { courseOverRuns, ERRORS_95 } from './drift.ts';
-import type { LeftOut, Trend, TrendChange, TrendDrift, TrendFigure, TrendRun, TrendStep } from './types.ts';
+import { fitTrendModel, Z_95 } from './drift.ts';
+import type { ExcludedRun, Trend, TrendChange, TrendDrift, TrendMetric, TrendRun, TrendStep } from './types.ts';
 
 export interface FoundRun {
   readonly where: string;
@@ -18,7 +18,7 @@ export interface FoundRun {
 }
 
 /** A run without a readable summary, with whatever else is known about it. */
-export interface UnreadRun extends LeftOut {
+export interface UnreadRun extends ExcludedRun {
   readonly orderedWallMs?: number;
   readonly scenario?: string;
 }
@@ -48,19 +48,19 @@ function flawOf({ run, verdict }: Summary, keepsTainted: boolean): string | null
   return taint === undefined || keepsTainted ? null : `tainted: ${taint.message}`;
 }
 
-type Reading = Omit<TrendFigure, 'values' | 'wholes'> & { readonly value: number | null; readonly whole?: number };
+type MetricSample = Omit<TrendMetric, 'values' | 'wholes'> & { readonly value: number | null; readonly whole?: number };
 
-function* metricReadings(summary: Summary): Generator<Reading> {
+function* metricReadings(summary: Summary): Generator<MetricSample> {
   const of = 'metric';
   for (const { metric, unit, better, values: whole, groups } of watchedMetrics(summary)) {
     for (const { group, values } of [{ group: null, values: whole }, ...groups]) {
-      const whose = group === null ? '' : ` of ${group}`;
+      const groupSuffix = group === null ? '' : ` of ${group}`;
       if (values.kind === 'rate')
-        yield { what: `${metric}${whose}`, of, unit: 'percent', better, value: values.pass / values.total, whole: values.total };
+        yield { what: `${metric}${groupSuffix}`, of, unit: 'percent', better, value: values.pass / values.total, whole: values.total };
       if (values.kind !== 'trend') continue;
-      if (values.count >= SAMPLES_MIN.p50) yield { what: `${metric} p50${whose}`, of, unit, better, value: values.p50 };
+      if (values.count >= SAMPLES_MIN.p50) yield { what: `${metric} p50${groupSuffix}`, of, unit, better, value: values.p50 };
       const [tail, value = null] = better === 'less' ? ['p95', values.p95] : ['p5', values.low?.p5];
-      if (values.count >= SAMPLES_MIN.p95) yield { what: `${metric} ${tail}${whose}`, of, unit, better, value };
+      if (values.count >= SAMPLES_MIN.p95) yield { what: `${metric} ${tail}${groupSuffix}`, of, unit, better, value };
     }
   }
   for (const { metric, tags, values } of summary.categories.flatMap(({ metrics }) => metrics))
@@ -70,7 +70,7 @@ function* metricReadings(summary: Summary): Generator<Reading> {
   yield { what: 'errors/s', of, unit: 'count', better: 'less', value: summary.errors.targetTotal / seconds, whole: seconds };
 }
 
-function* requestReadings({ requests }: Summary): Generator<Reading> {
+function* requestReadings({ requests }: Summary): Generator<MetricSample> {
   const rows = (requests?.rows ?? []).filter(({ group, type }) => group === null && type !== '');
   for (const row of rows) {
     const name = rows.some((other) => other !== row && other.name === row.name) ? `${row.name} (${row.type})` : row.name;
@@ -82,11 +82,11 @@ function* requestReadings({ requests }: Summary): Generator<Reading> {
 }
 
 /** Throws if the summary is incomplete. */
-export const readingsOf = (summary: Summary): Reading[] =>
+export const readingsOf = (summary: Summary): MetricSample[] =>
   [...metricReadings(summary), ...requestReadings(summary)].filter(({ value }) => Number.isFinite(value));
 
 /** Uses the metrics of the newest run, because those that it no longer has are irrelevant. */
-function figuresOf(runs: readonly FoundRun[]): TrendFigure[] {
+function metricsOf(runs: readonly FoundRun[]): TrendMetric[] {
   const all = runs.map(({ summary }) => new Map(readingsOf(summary).map((reading) => [reading.what, reading])));
   return [...(all.at(-1)?.values() ?? [])].map(({ value: _, whole, ...figure }) => ({
     ...figure,
@@ -106,45 +106,45 @@ interface Changes {
  * Returns the sampling variance of these runs' level. One event is added, because zero observed events do not imply a
  * zero rate (Agresti and Caffo, 2000).
  */
-function countingVariance({ unit, values, wholes }: TrendFigure, runs: readonly number[]): number {
+function countingVariance({ unit, values, wholes }: TrendMetric, runs: readonly number[]): number {
   if (wholes === undefined) return 0;
   const whole = sum(runs.map((run) => wholes[run]!));
   const events = sum(runs.map((run) => values[run]! * wholes[run]!)) + 1;
   return unit === 'percent' ? (events * (whole + 2 - events)) / (whole + 2) ** 3 : events / whole ** 2;
 }
 
-const isBeyondChance = ({ interval: [low, high] }: TrendChange): boolean => low > 0 || high < 0;
+const isSignificant = ({ interval: [low, high] }: TrendChange): boolean => low > 0 || high < 0;
 
-function changesIn(figure: TrendFigure, figures: number, stepMin: number): Changes {
+function changesIn(figure: TrendMetric, metricCount: number, stepMin: number): Changes {
   const { what, unit, better, values, wholes } = figure;
   const most = unit === 'percent' && wholes !== undefined ? 1 : Number.POSITIVE_INFINITY;
-  const bounded = (value: number): number => Math.min(most, Math.max(0, value));
+  const clamp = (value: number): number => Math.min(most, Math.max(0, value));
   const least = DIFFERENCE_MIN[unit];
   // A success rate is compared by its failure fraction: checks that drop from 100% to 97% have changed by far more than 3%.
   const flip = (value: number): number =>
     unit === 'percent' && better === 'more' && Math.max(...values.map(Number)) <= 1 ? 1 - value : value;
   const plain = (logarithm: number): number => Number((Math.exp(logarithm) - least).toFixed(9));
-  const matters = (before: number, after: number): boolean =>
+  const isRelevant = (before: number, after: number): boolean =>
     Math.abs(plain(after) - plain(before)) >= Math.max(least, stepMin * plain(before));
   const runs = [...values.keys()].filter((run) => values[run] !== null);
   const logarithms = runs.map((run) => Math.log(flip(values[run]!) + least));
-  const told = (change: Pick<TrendChange, 'before' | 'after' | 'p'>, ends: readonly number[], marginMin = 0): Sized<TrendChange> => {
-    const before = bounded(flip(plain(change.before)));
-    const after = bounded(flip(plain(change.after)));
-    const differences = [...ends.map(plain).map(flip), after - marginMin, after + marginMin].map((end) => bounded(end) - before);
+  const toChange = (change: Pick<TrendChange, 'before' | 'after' | 'p'>, ends: readonly number[], marginMin = 0): Sized<TrendChange> => {
+    const before = clamp(flip(plain(change.before)));
+    const after = clamp(flip(plain(change.after)));
+    const differences = [...ends.map(plain).map(flip), after - marginMin, after + marginMin].map((end) => clamp(end) - before);
     const interval = [Math.min(...differences), Math.max(...differences)] as const;
     const isWorse = after > before === (better === 'less');
     return { what, unit, before, after, interval, p: change.p, isWorse, size: Math.abs(change.after - change.before) };
   };
-  const { steps: found, drift } = courseOverRuns(logarithms, { figures, matters });
+  const { steps: found, drift } = fitTrendModel(logarithms, { metricCount, isRelevant });
   const isBack = ({ before, after }: Pick<TrendChange, 'before' | 'after'>, level: number): boolean =>
-    (level - before) * (after - before) < 0 || !matters(before, level);
+    (level - before) * (after - before) < 0 || !isRelevant(before, level);
   const steps = found.map((step, index): Sized<TrendStep> => {
     const later = [...found.slice(index + 1), ...(drift !== null && drift.from >= step.at ? [drift] : [])];
     const levels = [runs.slice(found[index - 1]?.at, step.at), runs.slice(step.at, found[index + 1]?.at)];
-    const marginMin = ERRORS_95 * Math.sqrt(sum(levels.map((level) => countingVariance(figure, level))));
+    const marginMin = Z_95 * Math.sqrt(sum(levels.map((level) => countingVariance(figure, level))));
     return {
-      ...told(step, [step.after - step.margin, step.after + step.margin], marginMin),
+      ...toChange(step, [step.after - step.margin, step.after + step.margin], marginMin),
       run: runs[step.at]!,
       runBefore: runs[step.at - 1]!,
       state: later.some(({ after }) => isBack(step, after)) ? 'undone' : step.at === runs.length - 1 ? 'unconfirmed' : 'stands',
@@ -153,10 +153,10 @@ function changesIn(figure: TrendFigure, figures: number, stepMin: number): Chang
   if (drift === null) return { steps, drifts: [] };
   const stepped = sum(found.filter(({ at }) => at > drift.from).map(({ before, after }) => after - before));
   const state = isBack(drift, drift.after + stepped) ? 'undone' : 'stands';
-  return { steps, drifts: [{ ...told(drift, drift.interval), fromRun: runs[drift.from]!, toRun: runs[drift.to]!, state }] };
+  return { steps, drifts: [{ ...toChange(drift, drift.interval), fromRun: runs[drift.from]!, toRun: runs[drift.to]!, state }] };
 }
 
-const labelled = (runs: readonly FoundRun[]): TrendRun[] =>
+const labeled = (runs: readonly FoundRun[]): TrendRun[] =>
   runs.map(({ where, summary }) => {
     const { runId, startedWallMs, tags } = summary.run;
     const own = Object.entries(tags).filter(([name, value]) => runs.some((other) => other.summary.run.tags[name] !== value));
@@ -184,16 +184,16 @@ export function trendOf({ found, unreadable, isSamePlan, stepMin, runsMax, keeps
     if (flaw === null && isSamePlan(newest!.summary, run.summary)) runs.push(run);
     else leftOut.push({ where: run.where, why: flaw ?? 'planned differently from the newest run' });
   }
-  const figures = figuresOf(runs);
+  const figures = metricsOf(runs);
   const moving = figures.filter(({ values }) => new Set(values).size > 1);
   const changes = moving.map((figure) => changesIn(figure, moving.length, stepMin));
-  const steps = changes.flatMap((each) => each.steps).filter(isBeyondChance);
+  const steps = changes.flatMap((each) => each.steps).filter(isSignificant);
   const drifts = changes.flatMap((each) => each.drifts);
   return {
     trendVersion: 1,
     scenario: found[0]?.summary.run.scenario ?? '',
     method: METHOD,
-    runs: labelled(runs),
+    runs: labeled(runs),
     leftOut,
     isNewestLeftOut: newest === undefined || newest !== lastOf({ found: ordered, unreadable }),
     figures,
@@ -207,15 +207,15 @@ export const regressionsOf = ({ steps, runs }: Trend, withinRuns = runs.length):
   steps.filter(({ isWorse, state, run }) => isWorse && state !== 'undone' && run >= runs.length - withinRuns);
 
 /** Returns the regressing drifts that persist and extend into the last `withinRuns` runs. */
-export const worseningsOf = ({ drifts, runs }: Trend, withinRuns = runs.length): TrendDrift[] =>
+export const regressingDriftsOf = ({ drifts, runs }: Trend, withinRuns = runs.length): TrendDrift[] =>
   drifts.filter(({ isWorse, state, toRun }) => isWorse && state !== 'undone' && toRun >= runs.length - withinRuns);
 
-export const hasGotWorse = (trend: Trend, withinRuns?: number): boolean =>
-  regressionsOf(trend, withinRuns).length + worseningsOf(trend, withinRuns).length > 0;
+export const hasRegressed = (trend: Trend, withinRuns?: number): boolean =>
+  regressionsOf(trend, withinRuns).length + regressingDriftsOf(trend, withinRuns).length > 0;
 
 /** As with the budgets of `compare`, a newest run that could not be evaluated does not pass, because it may be the worst. */
 export function gateExit(trend: Trend, history: Pick<TrendInit, 'found' | 'unreadable'>, withinRuns: number): ExitName {
-  if (hasGotWorse(trend, withinRuns)) return 'thresholdFailed';
+  if (hasRegressed(trend, withinRuns)) return 'thresholdFailed';
   if (!trend.isNewestLeftOut) return 'pass';
   return lastOf(history)?.summary.verdict.exit === 'thresholdFailed' ? 'thresholdFailed' : 'generatorOverloaded';
 }

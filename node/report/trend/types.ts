@@ -13,12 +13,12 @@ export interface TrendRun {
   readonly label: string;
 }
 
-export interface LeftOut {
+export interface ExcludedRun {
   readonly where: string;
   readonly why: string;
 }
 
-export interface TrendFigure {
+export interface TrendMetric {
   /** The metric's name, such as "http_req_duration p95" or "GET /cart failed". */
   readonly what: string;
   readonly of: 'metric' | 'request';
@@ -64,9 +64,9 @@ export interface Trend {
   readonly method: string;
   /** Oldest first. */
   readonly runs: readonly TrendRun[];
-  readonly leftOut: readonly LeftOut[];
+  readonly leftOut: readonly ExcludedRun[];
   readonly isNewestLeftOut: boolean;
-  readonly figures: readonly TrendFigure[];
+  readonly figures: readonly TrendMetric[];
   /** Newest first, and largest first within a run. */
   readonly steps: readonly TrendStep[];
   /** Largest first, with at most one per metric. */

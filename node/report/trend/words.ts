@@ -2,7 +2,7 @@
 
 import { formatNumber, formatValue, plural } from '../units.ts';
 import { RUNS_MIN } from './steps.ts';
-import { regressionsOf, worseningsOf } from './trend.ts';
+import { regressingDriftsOf, regressionsOf } from './trend.ts';
 import type { Trend, TrendChange, TrendDrift, TrendStep } from './types.ts';
 
 const STATES = { stands: '', unconfirmed: ', one run so far', undone: ', since reverted' } as const;
@@ -15,42 +15,43 @@ function difference({ unit, before }: TrendChange, amount: number): string {
   return sign + (before === 0 ? formatValue(Math.abs(amount), unit) : `${formatNumber(Math.abs((100 * amount) / before))} %`);
 }
 
-export const sizeWords = (step: TrendChange): string => difference(step, step.after - step.before);
-export const intervalWords = (step: TrendChange): string => step.interval.map((end) => difference(step, end)).join(' to ');
-export const stateWords = ({ isWorse, state }: TrendStep | TrendDrift): string => `${isWorse ? 'worse' : 'better'}${STATES[state]}`;
-export const levelWords = ({ before, after, unit }: TrendChange): string => `${formatValue(before, unit)} to ${formatValue(after, unit)}`;
-export const stretchWords = ({ runs }: Trend, { fromRun, toRun }: TrendDrift): string =>
+export const formatChangeSize = (step: TrendChange): string => difference(step, step.after - step.before);
+export const formatChangeInterval = (step: TrendChange): string => step.interval.map((end) => difference(step, end)).join(' to ');
+export const formatChangeState = ({ isWorse, state }: TrendStep | TrendDrift): string => `${isWorse ? 'worse' : 'better'}${STATES[state]}`;
+export const formatChangeLevels = ({ before, after, unit }: TrendChange): string =>
+  `${formatValue(before, unit)} to ${formatValue(after, unit)}`;
+export const formatDriftRange = ({ runs }: Trend, { fromRun, toRun }: TrendDrift): string =>
   `from about ${runs[fromRun]!.label} to ${runs[toRun]!.label}`;
 
-const moreWords = ({ length }: readonly TrendChange[], noun: string): string =>
+const formatMore = ({ length }: readonly TrendChange[], noun: string): string =>
   length === 0 ? '' : `, and ${plural(length, `more regressing ${noun}`)}`;
 
 function stepFinding(trend: Trend): string[] {
   const [step, ...others] = regressionsOf(trend);
   if (step === undefined) return [];
-  const size = `${sizeWords(step)} (${levelWords(step)}${STATES[step.state]})`;
-  return [`worse since ${trend.runs[step.run]!.label}: ${step.what} ${size}${moreWords(others, 'step')}`];
+  const size = `${formatChangeSize(step)} (${formatChangeLevels(step)}${STATES[step.state]})`;
+  return [`worse since ${trend.runs[step.run]!.label}: ${step.what} ${size}${formatMore(others, 'step')}`];
 }
 
 function driftFinding(trend: Trend): string[] {
-  const [drift, ...others] = worseningsOf(trend);
+  const [drift, ...others] = regressingDriftsOf(trend);
   if (drift === undefined) return [];
-  const size = `${sizeWords(drift)} (${levelWords(drift)})`;
-  return [`gradually worse ${stretchWords(trend, drift)}: ${drift.what} ${size}${moreWords(others, 'drift')}`];
+  const size = `${formatChangeSize(drift)} (${formatChangeLevels(drift)})`;
+  return [`gradually worse ${formatDriftRange(trend, drift)}: ${drift.what} ${size}${formatMore(others, 'drift')}`];
 }
 
-export function finding(trend: Trend): string {
+export function trendFinding(trend: Trend): string {
   if (trend.runs.length < RUNS_MIN) return `at least ${RUNS_MIN} comparable runs are needed`;
-  const calm = trend.steps.length === 0 ? 'no step found' : 'no regression remains';
-  return [...stepFinding(trend), ...driftFinding(trend)].join('; ') || calm;
+  const noRegression = trend.steps.length === 0 ? 'no step found' : 'no regression remains';
+  return [...stepFinding(trend), ...driftFinding(trend)].join('; ') || noRegression;
 }
 
-export function scope({ runs, leftOut, isNewestLeftOut }: Trend): string {
+export function trendScope({ runs, leftOut, isNewestLeftOut }: Trend): string {
   const without = leftOut.length === 0 ? '' : ` (${leftOut.length} excluded${isNewestLeftOut ? ', including the newest' : ''})`;
   return `${plural(runs.length, 'run')}${without}`;
 }
 
-export const headline = (trend: Trend): string => `${trend.scenario}, ${scope(trend)}: ${finding(trend)}`;
+export const trendHeadline = (trend: Trend): string => `${trend.scenario}, ${trendScope(trend)}: ${trendFinding(trend)}`;
 
 function block(title: string, lines: readonly string[]): string[] {
   const rest = lines.length > LINES_MAX ? [`and ${lines.length - LINES_MAX} more: --json lists all`] : [];
@@ -58,7 +59,7 @@ function block(title: string, lines: readonly string[]): string[] {
 }
 
 const changeLine = (change: TrendStep | TrendDrift): string =>
-  `${stateWords(change)}: ${change.what} ${levelWords(change)}, ${sizeWords(change)} (${intervalWords(change)})`;
+  `${formatChangeState(change)}: ${change.what} ${formatChangeLevels(change)}, ${formatChangeSize(change)} (${formatChangeInterval(change)})`;
 
 export function trendLines(trend: Trend): string[] {
   const { runs } = trend;
@@ -66,6 +67,6 @@ export function trendLines(trend: Trend): string[] {
     block(`${runs[run]!.label}, after ${runs[steps[0]!.runBefore]!.label} (${runs[run]!.where})`, steps.map(changeLine)),
   );
   const leftOut = trend.leftOut.map(({ where, why }) => `${where}: ${why}`).reverse();
-  const drifts = trend.drifts.map((drift) => `${changeLine(drift)}, ${stretchWords(trend, drift)}`);
-  return [headline(trend), ...builds, ...block('gradually', drifts), ...block('excluded', leftOut)];
+  const drifts = trend.drifts.map((drift) => `${changeLine(drift)}, ${formatDriftRange(trend, drift)}`);
+  return [trendHeadline(trend), ...builds, ...block('gradually', drifts), ...block('excluded', leftOut)];
 }

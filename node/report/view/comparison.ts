@@ -1,8 +1,8 @@
 // Two summaries side by side, with the relative change of each value. These tables are descriptive: they highlight
 // large changes, but do not test for significance. ../compare-runs.ts does that, and differences.ts presents it.
 
-import { type Better, betterOf } from '../direction.ts';
-import { firstReason } from '../first-reason.ts';
+import { type BetterDirection, betterDirectionOf } from '../direction.ts';
+import { mainReasonOf } from '../first-reason.ts';
 import type { MetricSummary, RequestSummary, Summary } from '../summary-types.ts';
 import { formatChangePercent, formatCount, formatDuration, formatMs, formatPercent, formatRate, formatUsd, formatValue } from '../units.ts';
 import { formatPerSecond, metricNameCell } from './metrics.ts';
@@ -21,18 +21,18 @@ interface Statistic {
   readonly text: string;
   /** The value from which the change is computed; null if there is none. */
   readonly value: number | null;
-  readonly better: Better;
+  readonly better: BetterDirection;
   /** The terminal omits this row. */
   readonly isDetail?: boolean;
 }
 
-function statistic(name: string, value: number | null, format: Format, better: Better = null): Statistic {
+function statistic(name: string, value: number | null, format: Format, better: BetterDirection = null): Statistic {
   return { name, value, better, text: value === null ? NONE : format(value) };
 }
 
 const detail = (row: Statistic): Statistic => ({ ...row, isDetail: true });
 
-function changeCell(first: number | null, second: number | null, better: Better): TableCell {
+function changeCell(first: number | null, second: number | null, better: BetterDirection): TableCell {
   if (first === null || second === null || first === second) return { text: '' };
   const tone = better === null ? undefined : second < first === (better === 'less') ? 'good' : 'bad';
   // A change from zero has no percentage, but new failures must still stand out.
@@ -75,7 +75,7 @@ function comparedRows(label: TableCell, before: readonly Statistic[], after: rea
 }
 
 function metricStatistics({ metric, kind, unit, values }: MetricSummary, isTainted: boolean): Statistic[] {
-  const better = isTainted ? null : betterOf(metric, { kind, unit });
+  const better = isTainted ? null : betterDirectionOf(metric, { kind, unit });
   const format: Format = (value) => formatValue(value, unit);
   switch (values.kind) {
     case 'trend':
@@ -143,7 +143,12 @@ export function runComparison(first: Summary, second: Summary): TableSection {
   const textRow = (text: string, read: (summary: Summary) => string, change: TableCell = { text: '' }): ComparedRow[] => [
     { label: { text }, name: '', first: read(first), second: read(second), change },
   ];
-  const numberRow = (text: string, read: (summary: Summary) => number | null, format: Format, better: Better = null): ComparedRow[] =>
+  const numberRow = (
+    text: string,
+    read: (summary: Summary) => number | null,
+    format: Format,
+    better: BetterDirection = null,
+  ): ComparedRow[] =>
     comparedRows({ text }, [statistic('', read(first), format, better)], [statistic('', read(second), format, better)], true);
   const { tone } = changeCell(OUTCOME_RANKS[outcomeOf(first.verdict)], OUTCOME_RANKS[outcomeOf(second.verdict)], 'more');
   return sideBySide('Run', [
@@ -151,7 +156,7 @@ export function runComparison(first: Summary, second: Summary): TableSection {
       text: tone === undefined ? '' : tone === 'good' ? 'better' : 'worse',
       tone,
     }),
-    ...textRow('reason', (summary) => (summary.verdict.reasons.length === 0 ? NONE : firstReason(summary).text)),
+    ...textRow('reason', (summary) => (summary.verdict.reasons.length === 0 ? NONE : mainReasonOf(summary).text)),
     ...textRow('scenario', ({ run }) => run.scenario),
     ...textRow('plan', ({ run }) => run.planHash.slice(0, 12) || NONE),
     ...numberRow('duration', ({ run }) => run.durationMs, formatDuration),
@@ -166,7 +171,7 @@ export function requestComparison(first: Summary, second: Summary): TableSection
   const less = hasTaintedRun(first, second) ? null : 'less';
   const valuesOf = ([before, after]: RequestPair, read: Read) => [before ? read(before) : null, after ? read(after) : null] as const;
   const both =
-    (read: Read, format: Format, better: Better = null) =>
+    (read: Read, format: Format, better: BetterDirection = null) =>
     (pair: RequestPair): TableCell | string => {
       const values = valuesOf(pair, read);
       const text = values.map((value) => (value === null ? NONE : format(value))).join(' → ');

@@ -1,7 +1,7 @@
 // The statistical results of a comparison as tables: each difference with its confidence interval, and each budget.
 
 import { type BudgetResult, type BudgetVerdict, budgetChange } from '../compare-judge.ts';
-import { type Comparison, type Difference, isLeading, VERDICTS } from '../compare-runs.ts';
+import { type Difference, isLeading, type RunComparisonResult, VERDICTS } from '../compare-runs.ts';
 import { formatChangePercent, formatMeasured, formatValue } from '../units.ts';
 import { formatPerSecond } from './metrics.ts';
 import { buildTable, NONE, type Table, type TableCell } from './table.ts';
@@ -50,7 +50,7 @@ export const differenceTable = (differences: readonly Difference[]): Table => ({
 });
 
 /** For example `2 worse, 5 cannot tell, 21 same`. */
-export function comparisonSentence({ differences }: Comparison): string {
+export function comparisonSentence({ differences }: RunComparisonResult): string {
   const counts = VERDICTS.flatMap((verdict) => {
     const { length } = differences.filter((difference) => difference.verdict === verdict);
     return length === 0 ? [] : `${length} ${verdict}`;
@@ -61,7 +61,7 @@ export function comparisonSentence({ differences }: Comparison): string {
 export const isDifferent = ({ verdict }: Difference): boolean => verdict !== 'same' && verdict !== 'cannot tell';
 
 /** Selects the rows for a short table: all significant differences, and the p95 of every request. */
-export const leadingDifferences = ({ differences }: Comparison): Difference[] =>
+export const leadingDifferences = ({ differences }: RunComparisonResult): Difference[] =>
   differences.filter((difference) => isDifferent(difference) || isLeading(difference));
 
 const BUDGET_STATES = {

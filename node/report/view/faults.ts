@@ -1,6 +1,6 @@
 // The tables of fault impact and of the hosts that scouts monitored. The cell texts come from ../impact/format.ts.
 
-import type { HostSummary, PlaySummary } from '../impact/types.ts';
+import type { HostSummary, InjectionSummary } from '../impact/types.ts';
 import { HOST_TITLES, hostRows, IMPACT_TITLES, impactCells } from '../impact/words.ts';
 import type { TableCell, TableColumn, TableSection } from './table.ts';
 
@@ -15,14 +15,14 @@ function columnOf(title: string, index: number): TableColumn {
 
 const cellOf = (text: string, index: number): TableCell => ({ text, tone: index === 0 ? 'name' : undefined });
 
-const impactRow = (injection: PlaySummary): TableCell[] =>
+const impactRow = (injection: InjectionSummary): TableCell[] =>
   impactCells(injection).map((text, index) =>
     IMPACT_TITLES[index] === 'recovery' ? { text, tone: RECOVERY_TONES[injection.impact?.outcome ?? 'unknown'] } : cellOf(text, index),
   );
 
 export const RECOVERY_NOTE = 'Recovery is timed from the end of the fault.';
 
-export const impactTable = (injections: readonly PlaySummary[]): TableSection => ({
+export const impactTable = (injections: readonly InjectionSummary[]): TableSection => ({
   title: 'Fault impact',
   leading: ['fault', 'recovery'],
   columns: IMPACT_TITLES.map(columnOf),

@@ -1,6 +1,6 @@
 // The tables on the load generator: the health of each node, and the results by provider and region.
 
-import type { NodeSummary, PlaceSummary, Summary } from '../summary-types.ts';
+import type { LocationSummary, NodeSummary, Summary } from '../summary-types.ts';
 import { formatCount, formatMs, formatPercent, formatValue, plural } from '../units.ts';
 import { buildTable, type CellTone, type ColumnDefinition, NONE, type TableCell, type TableSection } from './table.ts';
 
@@ -36,7 +36,7 @@ const measured =
 const problemCell = (count: number, tone: CellTone, text = formatCount(count), short = text): TableCell =>
   count === 0 ? { text, short: '' } : { text, short, tone };
 
-const taintedCell = ({ windowsTainted: tainted, windows }: NodeSummary | PlaceSummary): TableCell =>
+const taintedCell = ({ windowsTainted: tainted, windows }: NodeSummary | LocationSummary): TableCell =>
   problemCell(tainted, 'warn', `${formatCount(tainted)} of ${formatCount(windows)}`, plural(tainted, 'window'));
 
 const NODE_COLUMNS: readonly ColumnDefinition<NodeSummary>[] = [
@@ -63,7 +63,7 @@ const NODE_COLUMNS: readonly ColumnDefinition<NodeSummary>[] = [
 export const nodeTable = (nodes: readonly NodeSummary[]): TableSection => ({ title: 'Nodes', ...buildTable(nodes, NODE_COLUMNS) });
 
 /** Shows a latency as its median and 95th percentile, a score as its mean, and a rate as a percentage. */
-function locationMetricCell({ metrics }: PlaceSummary, name: string): TableCell | string {
+function locationMetricCell({ metrics }: LocationSummary, name: string): TableCell | string {
   const found = metrics.find(({ metric }) => metric === name);
   if (found === undefined) return MISSING;
   const { unit, values } = found;
@@ -72,7 +72,7 @@ function locationMetricCell({ metrics }: PlaceSummary, name: string): TableCell 
   return values.kind === 'rate' ? formatPercent(values.pass / Math.max(1, values.total)) : '';
 }
 
-const nodeCountCell = ({ nodes, nodesLost }: PlaceSummary): TableCell =>
+const nodeCountCell = ({ nodes, nodesLost }: LocationSummary): TableCell =>
   nodesLost === 0 ? { text: formatCount(nodes) } : { text: `${formatCount(nodes)} (${formatCount(nodesLost)} lost)`, tone: 'bad' };
 
 /** A summary has locations only if its nodes differ in provider or region. Summaries of older versions lack the field. */
@@ -81,7 +81,7 @@ export function locationTable({ places = [] }: Summary): TableSection {
   return {
     title: 'Locations',
     note: 'latencies as p50 / p95',
-    ...buildTable<PlaceSummary>(places, [
+    ...buildTable<LocationSummary>(places, [
       { title: 'label', short: '', kind: 'text', tone: 'dim', cell: ({ label }) => label },
       { title: 'value', short: '', kind: 'text', isFlexible: true, widthMax: 24, tone: 'name', cell: ({ value }) => value },
       { title: 'nodes', cell: nodeCountCell },
@@ -92,7 +92,7 @@ export function locationTable({ places = [] }: Summary): TableSection {
       ...metrics.map((title, index) => ({
         title,
         optional: metrics.length - index,
-        cell: (row: PlaceSummary) => locationMetricCell(row, title),
+        cell: (row: LocationSummary) => locationMetricCell(row, title),
       })),
       { title: 'tainted windows', short: 'tainted', cell: taintedCell },
     ]),

@@ -13,7 +13,7 @@ export const outcomeOf = <Verdict extends string>(run: { verdict: Verdict; exitC
 export const isCutShort = ({ end, plannedDurationMs }: Summary['run']): boolean => end !== 'completed' && plannedDurationMs !== 0;
 
 /** Returns `12 s of 40 s`, or `40 s` if the run lasted as long as planned. */
-export function ranText(run: Summary['run']): string {
+export function runDurationText(run: Summary['run']): string {
   if (run.startedWallMs === null) return 'never started';
   return isCutShort(run) ? `${formatDuration(run.durationMs)} of ${formatDuration(run.plannedDurationMs)}` : formatDuration(run.durationMs);
 }

@@ -10,18 +10,18 @@ export type RequestPair = readonly [first: RequestSummary | undefined, second: R
 const keyOf = ({ type, name }: RequestSummary): string => `${type}\u001f${name}`;
 
 /** Returns the rows over all groups, without the "others" row, which covers different requests in each run. */
-const wholeRows = ({ requests }: Summary): RequestSummary[] =>
+const namedRows = ({ requests }: Summary): RequestSummary[] =>
   (requests?.rows ?? []).filter(({ group, type }) => group === null && type !== '');
 
 /** Returns the pairs in the order of the second run. Summaries of older versions have no requests. */
 export function requestPairs(first: Summary, second: Summary): RequestPair[] {
-  const before = new Map(wholeRows(first).map((row) => [keyOf(row), row]));
-  const after = new Map(wholeRows(second).map((row) => [keyOf(row), row]));
+  const before = new Map(namedRows(first).map((row) => [keyOf(row), row]));
+  const after = new Map(namedRows(second).map((row) => [keyOf(row), row]));
   return [...new Set([...after.keys(), ...before.keys()])].map((key) => [before.get(key), after.get(key)]);
 }
 
 /** Two runs count as equally long above this ratio of their durations, because the end of a run is only detected to the second. */
-const LENGTH_SHARE_MIN = 0.95;
+const DURATION_RATIO_MIN = 0.95;
 
 /**
  * Returns true if both runs planned the same number of endpoints at the same times. The sample times of the curves
@@ -56,7 +56,7 @@ const hadSameGroups = (first: Summary, second: Summary): boolean =>
 /** Returns null if both runs applied the same load. */
 export function planWarning(first: Summary, second: Summary): string | null {
   const lengths = [first, second].map(({ run }) => run.durationMs);
-  const isSameLength = Math.min(...lengths) >= Math.max(...lengths) * LENGTH_SHARE_MIN;
+  const isSameLength = Math.min(...lengths) >= Math.max(...lengths) * DURATION_RATIO_MIN;
   if (!hadSamePlan(first, second) || (isSameLength && !hadSameGroups(first, second)))
     return 'the plans differ: these runs did not apply the same load';
   if (isSameLength) return null;

@@ -3,7 +3,7 @@
 // limit is read at every sample, because it can change while the container runs.
 
 import { dirname, join, relative } from 'node:path';
-import { type Kernel, type Meter, shareOf } from './meter.ts';
+import { clampedRatio, type KernelReader, type Meter } from './meter.ts';
 import { mountsIn, numberAfter } from './proc-text.ts';
 
 interface Cgroup {
@@ -17,7 +17,7 @@ const LIMIT_MAX = 2 ** 62;
 const numberIn = (cgroup: Cgroup, file: string): number => Number.parseFloat(cgroup.read(file));
 
 /** Returns the scout's cgroup and its visible ancestors. */
-function cgroupsAround(kernel: Kernel, controller: string): Cgroup[] {
+function enclosingCgroups(kernel: KernelReader, controller: string): Cgroup[] {
   const mounts = mountsIn(kernel.read('/proc/self/mountinfo'));
   const old = mounts.findLast(({ type, options }) => type === 'cgroup' && options.includes(controller));
   const mount = old ?? mounts.findLast(({ type }) => type === 'cgroup2');
@@ -39,37 +39,37 @@ function coresMax(cgroup: Cgroup): number {
   return Number(quota) / Number(period);
 }
 
-function processorLimit(kernel: Kernel): Meter | null {
-  const around = cgroupsAround(kernel, 'cpu');
-  const index = around.findIndex((each) => isLimit(coresMax(each)));
-  const cgroup = around[index];
+function cpuLimit(kernel: KernelReader): Meter | null {
+  const enclosing = enclosingCgroups(kernel, 'cpu');
+  const index = enclosing.findIndex((each) => isLimit(coresMax(each)));
+  const cgroup = enclosing[index];
   if (cgroup === undefined) return null;
   // In cgroup v1, usage and limits are in different controllers.
-  const account = cgroupsAround(kernel, 'cpuacct')[index] ?? cgroup;
-  return ({ level, grown, elapsedMs }) => {
+  const account = enclosingCgroups(kernel, 'cpuacct')[index] ?? cgroup;
+  return ({ level, delta: grown, elapsedMs }) => {
     const counts = cgroup.read('cpu.stat');
-    const more = (name: string): number => grown(name, numberAfter(counts, `${name} `));
-    const usedMs = cgroup.isVersion2 ? more('usage_usec') / 1e3 : grown('cpuacct', numberIn(account, 'cpuacct.usage')) / 1e6;
-    level('host_cgroup_cpu', shareOf(usedMs, elapsedMs * coresMax(cgroup)));
-    level('host_cgroup_throttled', shareOf(more('nr_throttled'), Math.max(1, more('nr_periods'))));
+    const delta = (name: string): number => grown(name, numberAfter(counts, `${name} `));
+    const usedMs = cgroup.isVersion2 ? delta('usage_usec') / 1e3 : grown('cpuacct', numberIn(account, 'cpuacct.usage')) / 1e6;
+    level('host_cgroup_cpu', clampedRatio(usedMs, elapsedMs * coresMax(cgroup)));
+    level('host_cgroup_throttled', clampedRatio(delta('nr_throttled'), Math.max(1, delta('nr_periods'))));
   };
 }
 
-function memoryLimit(kernel: Kernel): Meter | null {
+function memoryLimit(kernel: KernelReader): Meter | null {
   const bytesMax = (each: Cgroup): number => numberIn(each, each.isVersion2 ? 'memory.max' : 'memory.limit_in_bytes');
-  const cgroup = cgroupsAround(kernel, 'memory').find((each) => isLimit(bytesMax(each)));
+  const cgroup = enclosingCgroups(kernel, 'memory').find((each) => isLimit(bytesMax(each)));
   if (cgroup === undefined) return null;
   // The working set, as reported by Docker and Kubernetes.
   const used = cgroup.isVersion2 ? 'memory.current' : 'memory.usage_in_bytes';
   const idle = cgroup.isVersion2 ? 'inactive_file ' : 'total_inactive_file ';
   return ({ level }) =>
-    level('host_cgroup_memory', shareOf(numberIn(cgroup, used) - numberAfter(cgroup.read('memory.stat'), idle), bytesMax(cgroup)));
+    level('host_cgroup_memory', clampedRatio(numberIn(cgroup, used) - numberAfter(cgroup.read('memory.stat'), idle), bytesMax(cgroup)));
 }
 
-function taskLimit(kernel: Kernel): Meter | null {
-  const cgroup = cgroupsAround(kernel, 'pids').find((each) => isLimit(numberIn(each, 'pids.max')));
+function taskLimit(kernel: KernelReader): Meter | null {
+  const cgroup = enclosingCgroups(kernel, 'pids').find((each) => isLimit(numberIn(each, 'pids.max')));
   if (cgroup === undefined) return null;
-  return ({ level }) => level('host_cgroup_tasks', shareOf(numberIn(cgroup, 'pids.current'), numberIn(cgroup, 'pids.max')));
+  return ({ level }) => level('host_cgroup_tasks', clampedRatio(numberIn(cgroup, 'pids.current'), numberIn(cgroup, 'pids.max')));
 }
 
-export const cgroupMeters = (kernel: Kernel): Meter[] => [processorLimit, memoryLimit, taskLimit].flatMap((open) => open(kernel) ?? []);
+export const cgroupMeters = (kernel: KernelReader): Meter[] => [cpuLimit, memoryLimit, taskLimit].flatMap((open) => open(kernel) ?? []);

@@ -4,18 +4,18 @@
 // be the effect of a fault.
 
 import type { IncomingMessage } from 'node:http';
-import { increaseOf, type Selection, type Selector, select } from './exposition.ts';
-import { type Complain, type Meter, sumOf } from './meter.ts';
+import { increaseOf, type PrometheusSelection, type PrometheusSelector, selectSamples } from './exposition.ts';
+import { type Meter, type ReportMeterError, sumOf } from './meter.ts';
 
 export interface WatchedExporter {
   readonly url: string;
   /** Keyed by the value of the tag `metric`. */
-  readonly series: Readonly<Record<string, Selector>>;
+  readonly series: Readonly<Record<string, PrometheusSelector>>;
   /** Scrape interval in milliseconds. */
   readonly every: number;
 }
 
-const ANSWER_MS_MAX = 3_000;
+const SCRAPE_MS_MAX = 3_000;
 const PAGE_MB_MAX = 8;
 
 /**
@@ -24,35 +24,35 @@ const PAGE_MB_MAX = 8;
  */
 async function pageAt(url: URL): Promise<string> {
   const { get } = url.protocol === 'https:' ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http');
-  const signal = AbortSignal.timeout(ANSWER_MS_MAX);
+  const signal = AbortSignal.timeout(SCRAPE_MS_MAX);
   try {
     const headers = { accept: 'text/plain;version=0.0.4' };
-    const answer = await new Promise<IncomingMessage>((resolve, reject) => get(url, { signal, headers }, resolve).on('error', reject));
+    const response = await new Promise<IncomingMessage>((resolve, reject) => get(url, { signal, headers }, resolve).on('error', reject));
     let page = '';
-    for await (const part of answer.setEncoding('utf8')) {
+    for await (const part of response.setEncoding('utf8')) {
       page += part;
       if (page.length > PAGE_MB_MAX * 1e6) throw new Error(`the response is larger than ${PAGE_MB_MAX} MB`);
     }
-    if (answer.statusCode !== 200) throw new Error(`returned status ${answer.statusCode}`);
+    if (response.statusCode !== 200) throw new Error(`returned status ${response.statusCode}`);
     return page;
   } catch (error) {
-    throw signal.aborted ? new Error(`no response within ${ANSWER_MS_MAX / 1000} s`) : error;
+    throw signal.aborted ? new Error(`no response within ${SCRAPE_MS_MAX / 1000} s`) : error;
   }
 }
 
-export function exporterMeter(exporter: string, { url, series, every }: WatchedExporter, complain: Complain): Meter {
-  const selections = new Map<string, Selection>();
+export function exporterMeter(exporter: string, { url, series, every }: WatchedExporter, reportError: ReportMeterError): Meter {
+  const selections = new Map<string, PrometheusSelection>();
   const increases = new Map<string, number>();
-  const everyLooks = Math.max(1, Math.round(every / 1000));
+  const samplesPerScrape = Math.max(1, Math.round(every / 1000));
   let up = Number.NaN;
   let isScraping = false;
-  let looks = 0;
+  let sampleCount = 0;
 
   const take = (page: string): void => {
     for (const [metric, selector] of Object.entries(series)) {
       const before = selections.get(metric);
-      const now = select(page, selector);
-      if (now.samples.size === 0) complain(`exporter ${exporter}: no samples match ${metric}`);
+      const now = selectSamples(page, selector);
+      if (now.samples.size === 0) reportError(`exporter ${exporter}: no samples match ${metric}`);
       // A counter that is missing from one scrape has not been reset.
       if (now.samples.size === 0 && before?.isCounter === true) continue;
       if (now.isCounter && before !== undefined) increases.set(metric, increaseOf(before, now));
@@ -67,21 +67,21 @@ export function exporterMeter(exporter: string, { url, series, every }: WatchedE
       up = 1;
     } catch (error) {
       const { message, code } = error as NodeJS.ErrnoException;
-      complain(`exporter ${exporter}: ${message || code}`);
+      reportError(`exporter ${exporter}: ${message || code}`);
       up = 0;
     }
     isScraping = false;
   };
 
-  return ({ level, count, meanwhile }) => {
+  return ({ level, count, runInBackground }) => {
     level('host_exporter_up', up, { exporter });
     for (const [metric, { isCounter, samples }] of up === 1 ? selections : []) {
       const value = sumOf([...samples.values()]);
       if (isCounter) count('host_exporter_count', increases.get(metric) ?? 0, { exporter, metric });
-      else if (value < 0) complain(`exporter ${exporter}: negative values of ${metric} are ignored`);
+      else if (value < 0) reportError(`exporter ${exporter}: negative values of ${metric} are ignored`);
       else if (samples.size > 0) level('host_exporter_value', value, { exporter, metric });
     }
     increases.clear();
-    if (looks++ % everyLooks === 0 && !isScraping) meanwhile(scrape());
+    if (sampleCount++ % samplesPerScrape === 0 && !isScraping) runInBackground(scrape());
   };
 }

@@ -1,13 +1,13 @@
 // Selects samples from a page in the Prometheus text format (0.0.4 or OpenMetrics). Selectors use PromQL syntax, with =
 // and != only. A page can have thousands of lines, so only those with the requested metric name are parsed.
 
-export interface Selector {
+export interface PrometheusSelector {
   readonly name: string;
   /** Values stay escaped, as they appear in a page. */
   readonly matchers: readonly { readonly label: string; readonly isEqual: boolean; readonly value: string }[];
 }
 
-export interface Selection {
+export interface PrometheusSelection {
   readonly isCounter: boolean;
   /** Keyed by the label text as written. NaN and infinite values are omitted. */
   readonly samples: ReadonlyMap<string, number>;
@@ -16,16 +16,16 @@ export interface Selection {
 const MATCHER = /(\w+) *(!?=) *"((?:[^"\\]|\\.)*)"/g;
 const SELECTOR = new RegExp(`^([a-zA-Z_:][\\w:]*)(?:\\{ *(?:${MATCHER.source}[ ,]*)*\\})?$`);
 
-const matchersIn = (text: string): Selector['matchers'] =>
+const matchersIn = (text: string): PrometheusSelector['matchers'] =>
   [...text.matchAll(MATCHER)].map(([, label = '', operator, value = '']) => ({ label, isEqual: operator === '=', value }));
 
 /** Returns null if the text is not a valid selector. */
-export function parseSelector(text: string): Selector | null {
+export function parsePrometheusSelector(text: string): PrometheusSelector | null {
   const name = SELECTOR.exec(text)?.[1];
   return name === undefined ? null : { name, matchers: matchersIn(text) };
 }
 
-function isSelected(labels: string, { matchers }: Selector): boolean {
+function isSelected(labels: string, { matchers }: PrometheusSelector): boolean {
   const values = new Map(matchers.length === 0 ? [] : matchersIn(labels).map(({ label, value }) => [label, value]));
   return matchers.every(({ label, isEqual, value }) => ((values.get(label) ?? '') === value) === isEqual);
 }
@@ -36,7 +36,7 @@ function isCounter(page: string, name: string): boolean {
   return type === undefined ? /_(total|count|sum|bucket)$/.test(name) : type === 'counter';
 }
 
-export function select(page: string, selector: Selector): Selection {
+export function selectSamples(page: string, selector: PrometheusSelector): PrometheusSelection {
   const sample = new RegExp(String.raw`^${selector.name}(\{(?:[^"}\n]|"(?:[^"\\\n]|\\.)*")*\})?[ \t]+(\S+)`, 'gm');
   const samples = new Map<string, number>();
   for (const [, labels = '', value] of page.matchAll(sample))
@@ -45,7 +45,7 @@ export function select(page: string, selector: Selector): Selection {
 }
 
 /** As in Prometheus, a counter that decreased is assumed to have restarted from zero, and so is a new one. */
-export function increaseOf(before: Selection, now: Selection): number {
+export function increaseOf(before: PrometheusSelection, now: PrometheusSelection): number {
   let increase = 0;
   for (const [labels, value] of now.samples) {
     const last = before.samples.get(labels) ?? 0;

@@ -2,9 +2,9 @@
 // trip through the thread pool would cost several times as much.
 
 import { readdirSync, readFileSync, statfsSync, statSync } from 'node:fs';
-import { type Kernel, shareOf } from './meter.ts';
+import { clampedRatio, type KernelReader } from './meter.ts';
 
-function tried<T>(otherwise: T, attempt: () => T): T {
+function tryOr<T>(otherwise: T, attempt: () => T): T {
   try {
     return attempt();
   } catch {
@@ -15,12 +15,12 @@ function tried<T>(otherwise: T, attempt: () => T): T {
 function fullness(mount: string): number {
   const { blocks, bfree, bavail } = statfsSync(mount);
   // Blocks reserved for root are not available to a service.
-  return shareOf(blocks - bfree, blocks - bfree + bavail);
+  return clampedRatio(blocks - bfree, blocks - bfree + bavail);
 }
 
-export const ownKernel: Kernel = {
-  read: (path) => tried('', () => readFileSync(path, 'utf8')),
-  fullness: (mount) => tried(Number.NaN, () => fullness(mount)),
+export const localKernel: KernelReader = {
+  read: (path) => tryOr('', () => readFileSync(path, 'utf8')),
+  fullness: (mount) => tryOr(Number.NaN, () => fullness(mount)),
   // Since Linux 6.2, the size of the folder is the number of descriptors.
-  descriptorCount: (pid) => tried(Number.NaN, () => statSync(`/proc/${pid}/fd`).size || readdirSync(`/proc/${pid}/fd`).length),
+  descriptorCount: (pid) => tryOr(Number.NaN, () => statSync(`/proc/${pid}/fd`).size || readdirSync(`/proc/${pid}/fd`).length),
 };

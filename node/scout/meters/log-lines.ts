@@ -2,14 +2,18 @@
 // sample starts the next read and reports the previous one. An unreadable log yields no count rather than zero.
 
 import { LogTail } from './log-tail.ts';
-import type { Complain, Meter } from './meter.ts';
+import type { Meter, ReportMeterError } from './meter.ts';
 
 export interface WatchedLog {
   readonly file: string;
   readonly match: string;
 }
 
-export function openLogMeter(log: string, { file, match }: WatchedLog, complain: Complain): { meter: Meter; close(): Promise<void> } {
+export function openLogMeter(
+  log: string,
+  { file, match }: WatchedLog,
+  reportError: ReportMeterError,
+): { meter: Meter; close(): Promise<void> } {
   const expression = new RegExp(match);
   let lines = 0;
   let skippedBytes = 0;
@@ -21,7 +25,7 @@ export function openLogMeter(log: string, { file, match }: WatchedLog, complain:
     },
     skipped(bytes) {
       skippedBytes += bytes;
-      complain(`log ${log}: it grows faster than it can be read, so its count is too low; host_log_skipped shows the skipped bytes`);
+      reportError(`log ${log}: it grows faster than it can be read, so its count is too low; host_log_skipped shows the skipped bytes`);
     },
   });
 
@@ -31,20 +35,20 @@ export function openLogMeter(log: string, { file, match }: WatchedLog, complain:
       await tail.read();
       isReadable = true;
     } catch (error) {
-      complain(`log ${log}: ${(error as Error).message}`);
+      reportError(`log ${log}: ${(error as Error).message}`);
       isReadable = false;
     }
     isReading = false;
   };
 
-  const meter: Meter = ({ count, meanwhile }) => {
+  const meter: Meter = ({ count, runInBackground }) => {
     if (isReadable) {
       count('host_log_lines', lines, { log });
       count('host_log_skipped', skippedBytes, { log });
       lines = 0;
       skippedBytes = 0;
     }
-    if (!isReading) meanwhile(read());
+    if (!isReading) runInBackground(read());
   };
   return { meter, close: () => tail.close() };
 }

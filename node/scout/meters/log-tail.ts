@@ -17,16 +17,16 @@ const PART_BYTES = 64 * 1024;
 /** Longer lines are truncated. */
 const LINE_LENGTH_MAX = 4096;
 /** The last bytes read must still be at their position. Otherwise the file was truncated and has grown again. */
-const MARK_BYTES = 64;
+const FINGERPRINT_BYTES = 64;
 
 class OpenLog {
   readonly file: FileHandle;
   readonly #listener: TailListener;
   readonly #decoder = new StringDecoder();
   #position = 0;
-  #mark: Buffer = Buffer.alloc(0);
+  #fingerprint: Buffer = Buffer.alloc(0);
   /** The incomplete last line, or null if its beginning was skipped. */
-  #begun: string | null = '';
+  #partialLine: string | null = '';
 
   constructor(file: FileHandle, listener: TailListener) {
     this.file = file;
@@ -35,13 +35,13 @@ class OpenLog {
 
   async jumpTo(position: number): Promise<void> {
     this.#position = position;
-    this.#mark = await this.#readMark();
-    this.#begun = position === 0 || this.#mark.toString().endsWith('\n') ? '' : null;
+    this.#fingerprint = await this.#readFingerprint();
+    this.#partialLine = position === 0 || this.#fingerprint.toString().endsWith('\n') ? '' : null;
     this.#decoder.end();
   }
 
-  async readOn(): Promise<void> {
-    if (!this.#mark.equals(await this.#readMark())) await this.jumpTo(0);
+  async readNew(): Promise<void> {
+    if (!this.#fingerprint.equals(await this.#readFingerprint())) await this.jumpTo(0);
     const { size } = await this.file.stat();
     if (size <= this.#position) return;
     if (size - this.#position > READ_BYTES_MAX) {
@@ -58,17 +58,17 @@ class OpenLog {
 
   #take(bytes: Buffer): void {
     this.#position += bytes.length;
-    this.#mark = Buffer.concat([this.#mark, bytes.subarray(-MARK_BYTES)]).subarray(-MARK_BYTES);
+    this.#fingerprint = Buffer.concat([this.#fingerprint, bytes.subarray(-FINGERPRINT_BYTES)]).subarray(-FINGERPRINT_BYTES);
     const [rest = '', ...further] = this.#decoder.write(bytes).split('\n');
-    if (this.#begun !== null) this.#begun = (this.#begun + rest).slice(0, LINE_LENGTH_MAX);
+    if (this.#partialLine !== null) this.#partialLine = (this.#partialLine + rest).slice(0, LINE_LENGTH_MAX);
     for (const next of further) {
-      if (this.#begun !== null) this.#listener.line(this.#begun);
-      this.#begun = next.slice(0, LINE_LENGTH_MAX);
+      if (this.#partialLine !== null) this.#listener.line(this.#partialLine);
+      this.#partialLine = next.slice(0, LINE_LENGTH_MAX);
     }
   }
 
-  async #readMark(): Promise<Buffer> {
-    const length = Math.min(MARK_BYTES, this.#position);
+  async #readFingerprint(): Promise<Buffer> {
+    const length = Math.min(FINGERPRINT_BYTES, this.#position);
     const { buffer, bytesRead } = await this.file.read(Buffer.alloc(length), 0, length, this.#position - length);
     return buffer.subarray(0, bytesRead);
   }
@@ -105,7 +105,7 @@ export class LogTail {
       this.#current = null;
     }
     if (this.#renamed !== null && this.#renamed.readsLeft-- === 0) await this.#closeRenamed();
-    await this.#renamed?.log.readOn();
+    await this.#renamed?.log.readNew();
     if (named === null) {
       this.#isNextNew = true;
       if (this.#renamed === null) throw new Error(`${this.#path} does not exist`);
@@ -115,7 +115,7 @@ export class LogTail {
     if (this.#current?.size === named.size && this.#current.changedNs === named.mtimeNs) return;
     const log = this.#current?.log ?? (await this.#open(Number(named.size)));
     this.#current = { log, inode: named.ino, changedNs: named.mtimeNs, size: named.size };
-    await log.readOn();
+    await log.readNew();
   }
 
   async close(): Promise<void> {

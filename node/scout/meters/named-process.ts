@@ -3,65 +3,65 @@
 // five.
 
 import type { FoundProcess } from '../processes.ts';
-import { type Complain, type Kernel, type Meter, sumOf } from './meter.ts';
+import { type KernelReader, type Meter, type ReportMeterError, sumOf } from './meter.ts';
 import { numberAfter, type ProcessCounts, processIn } from './proc-text.ts';
 
 export interface ProcessMeterInit {
   readonly name: string;
   /** Returns the processes, oldest first. */
   readonly find: () => readonly FoundProcess[];
-  readonly kernel: Kernel;
-  readonly complain: Complain;
+  readonly kernel: KernelReader;
+  readonly reportError: ReportMeterError;
 }
 
-interface Living extends FoundProcess {
+interface RunningProcess extends FoundProcess {
   readonly id: string;
   readonly counts: ProcessCounts;
 }
 
-const SEARCH_EVERY_LOOKS = 5;
+const SEARCH_EVERY_SAMPLES = 5;
 /** Each process costs three file reads per second. */
 const PROCESSES_MAX = 512;
 /** USER_HZ is 100 on every platform that Node supports. */
 const MS_PER_TICK = 10;
 
-function livingOf(kernel: Kernel, processes: readonly FoundProcess[]): Living[] {
+function stillRunning(kernel: KernelReader, processes: readonly FoundProcess[]): RunningProcess[] {
   return processes.flatMap(({ pid, startTicks }) => {
     const counts = processIn(kernel.read(`/proc/${pid}/stat`));
     return counts?.startTicks === Number(startTicks) ? { pid, startTicks, id: `${pid} ${startTicks}`, counts } : [];
   });
 }
 
-export function processMeter({ name, find, kernel, complain }: ProcessMeterInit): Meter {
+export function processMeter({ name, find, kernel, reportError }: ProcessMeterInit): Meter {
   const tags = { process: name };
-  let living: Living[] = [];
+  let running: RunningProcess[] = [];
   let wasSeen = false;
-  let looks = 0;
+  let sampleCount = 0;
 
-  const search = (): Living[] => {
+  const search = (): RunningProcess[] => {
     const found = find();
-    if (found.length === 0 && !wasSeen) complain(`process ${name}: none is running`);
-    if (found.length > PROCESSES_MAX) complain(`process ${name}: only the oldest ${PROCESSES_MAX} are measured`);
-    return livingOf(kernel, found.slice(0, PROCESSES_MAX));
+    if (found.length === 0 && !wasSeen) reportError(`process ${name}: none is running`);
+    if (found.length > PROCESSES_MAX) reportError(`process ${name}: only the oldest ${PROCESSES_MAX} are measured`);
+    return stillRunning(kernel, found.slice(0, PROCESSES_MAX));
   };
 
-  return ({ level, count, grown, elapsedMs }) => {
-    const before = living;
-    living = livingOf(kernel, before);
-    const isMissed = living.length < before.length || (wasSeen && living.length === 0);
-    if (looks++ % SEARCH_EVERY_LOOKS === 0 || isMissed) living = search();
-    const [oldest] = living;
-    level('process_count', living.length, tags);
+  return ({ level, count, delta, elapsedMs }) => {
+    const before = running;
+    running = stillRunning(kernel, before);
+    const isMissed = running.length < before.length || (wasSeen && running.length === 0);
+    if (sampleCount++ % SEARCH_EVERY_SAMPLES === 0 || isMissed) running = search();
+    const [oldest] = running;
+    level('process_count', running.length, tags);
     count('process_restarts', wasSeen && oldest !== undefined && before.every(({ id }) => id !== oldest.id) ? 1 : 0, tags);
     if (oldest === undefined) return;
     wasSeen = true;
 
     /** Sums the known values only, because a process may be new or exiting. */
-    const total = (read: (one: Living) => number): number => {
-      const known = living.map(read).filter(Number.isFinite);
+    const total = (read: (one: RunningProcess) => number): number => {
+      const known = running.map(read).filter(Number.isFinite);
       return known.length === 0 ? Number.NaN : sumOf(known);
     };
-    const busyMs = total(({ id, counts }) => grown(`process ${id}`, counts.busyTicks)) * MS_PER_TICK;
+    const busyMs = total(({ id, counts }) => delta(`process ${id}`, counts.busyTicks)) * MS_PER_TICK;
     const bytes = total(({ pid }) => numberAfter(kernel.read(`/proc/${pid}/status`), 'VmRSS:')) * 1024;
     const threads = total(({ counts }) => counts.threads);
     const descriptors = total(({ pid }) => kernel.descriptorCount(pid));

@@ -3,9 +3,9 @@
 
 import { sumOf } from './meter.ts';
 
-const wordsOf = (line: string): string[] => line.trim().split(/\s+/);
+const columnsOf = (line: string): string[] => line.trim().split(/\s+/);
 const linesOf = (text: string): string[] => text.split('\n').filter((line) => line !== '');
-const sumAt = (words: readonly string[], ...columns: number[]): number => sumOf(columns.map((column) => Number(words[column])));
+const sumAt = (row: readonly string[], ...columns: number[]): number => sumOf(columns.map((column) => Number(row[column])));
 
 /** Returns the number after `start` in the line that begins with it, such as 'MemTotal:' or 'pswpin '. */
 export function numberAfter(text: string, start: string): number {
@@ -25,12 +25,12 @@ export interface CoreTicks {
 
 /** Parses /proc/stat. Guest time is already included in the first two columns. */
 export const coresIn = (text: string): CoreTicks[] =>
-  (text.match(/^cpu.*/gm) ?? []).map(wordsOf).map((words) => ({
-    core: (words[0] ?? '').slice('cpu'.length),
-    busy: sumAt(words, 1, 2, 3, 6, 7),
-    idle: sumAt(words, 4, 5),
-    iowait: Number(words[5]),
-    steal: Number(words[8]),
+  (text.match(/^cpu.*/gm) ?? []).map(columnsOf).map((row) => ({
+    core: (row[0] ?? '').slice('cpu'.length),
+    busy: sumAt(row, 1, 2, 3, 6, 7),
+    idle: sumAt(row, 4, 5),
+    iowait: Number(row[5]),
+    steal: Number(row[8]),
   }));
 
 /** Parses a file in /proc/pressure. */
@@ -50,15 +50,15 @@ export interface DiskCounts {
 export const disksIn = (text: string): DiskCounts[] =>
   linesOf(text)
     .filter((line) => !/^ *\d+ +\d+ \S+ 0 0 0 0 0 /.test(line))
-    .map(wordsOf)
-    .map((words) => ({
-      disk: words[2] ?? '',
-      requests: sumAt(words, 3, 7),
-      readSectors: Number(words[5]),
-      writtenSectors: Number(words[9]),
-      readMs: Number(words[6]),
-      writeMs: Number(words[10]),
-      busyMs: Number(words[12]),
+    .map(columnsOf)
+    .map((row) => ({
+      disk: row[2] ?? '',
+      requests: sumAt(row, 3, 7),
+      readSectors: Number(row[5]),
+      writtenSectors: Number(row[9]),
+      readMs: Number(row[6]),
+      writeMs: Number(row[10]),
+      busyMs: Number(row[12]),
     }));
 
 export interface InterfaceCounts {
@@ -72,8 +72,8 @@ export interface InterfaceCounts {
 export const interfacesIn = (text: string): InterfaceCounts[] =>
   linesOf(text)
     .slice(2)
-    .map((line) => wordsOf(line.replace(':', ' ')))
-    .map((words) => ({ name: words[0] ?? '', inBytes: Number(words[1]), outBytes: Number(words[9]), drops: sumAt(words, 3, 4, 11, 12) }));
+    .map((line) => columnsOf(line.replace(':', ' ')))
+    .map((row) => ({ name: row[0] ?? '', inBytes: Number(row[1]), outBytes: Number(row[9]), drops: sumAt(row, 3, 4, 11, 12) }));
 
 /** Returns the sum of these counters from /proc/net/snmp or netstat, where each protocol has a line of names and a line of values. */
 export function protocolCount(text: string, protocol: string, ...counters: string[]): number {
@@ -98,9 +98,9 @@ const unescaped = (path: string): string => path.replace(/\\([0-7]{3})/g, (_, oc
 /** Parses /proc/self/mountinfo. */
 export const mountsIn = (text: string): Mount[] =>
   linesOf(text).map((line) => {
-    const words = line.split(' ');
-    const [, , device = '', root = '', path = '', access = ''] = words;
-    const [type = '', , options = ''] = words.slice(words.indexOf('-') + 1);
+    const row = line.split(' ');
+    const [, , device = '', root = '', path = '', access = ''] = row;
+    const [type = '', , options = ''] = row.slice(row.indexOf('-') + 1);
     return { device, root: unescaped(root), path: unescaped(path), type, isReadOnly: /^ro\b/.test(access), options: options.split(',') };
   });
 
@@ -113,7 +113,7 @@ export interface ProcessCounts {
 
 /** Parses /proc/PID/stat, where the name may contain spaces and parentheses. Returns null for a process that has exited. */
 export function processIn(text: string): ProcessCounts | null {
-  const words = text.slice(text.lastIndexOf(')') + 2).split(' ', 20);
-  if (words.length < 20 || words[0] === 'Z' || words[0] === 'X') return null;
-  return { busyTicks: sumAt(words, 11, 12), threads: Number(words[17]), startTicks: Number(words[19]) };
+  const row = text.slice(text.lastIndexOf(')') + 2).split(' ', 20);
+  if (row.length < 20 || row[0] === 'Z' || row[0] === 'X') return null;
+  return { busyTicks: sumAt(row, 11, 12), threads: Number(row[17]), startTicks: Number(row[19]) };
 }

@@ -4,59 +4,66 @@
 // drop looks like a full queue.
 
 import { ok, type Result } from '../../base/errors.ts';
-import type { Change, Host, HostContext } from '../../faults/fault.ts';
-import { type Matches, namesSet, ownPortMatches, pathMatches, serviceMatches } from './matches.ts';
-import type { Mode, Traffic } from './options.ts';
-import { type Site, siteOf } from './site.ts';
-import { block, handleOf, lacksNft, type Table, tableChange, tryChain } from './table.ts';
+import type { HostChange, HostFaultContext, HostProbe } from '../../faults/fault.ts';
+import { type NftMatches, namesSet, ownPortMatches, pathMatches, serviceMatches } from './matches.ts';
+import type { DropMode, TrafficSelection } from './options.ts';
+import { type ResolvedTraffic, resolveTraffic } from './site.ts';
+import { handleOf, missingForNft, type NftTable, nftBlock, tableChange, tryChain } from './table.ts';
 
-type Changes = Promise<Result<readonly Change[]>>;
-type Fate = Pick<Table, 'fate' | 'more'>;
+type Changes = Promise<Result<readonly HostChange[]>>;
+type DropRules = Pick<NftTable, 'rules' | 'extraChains'>;
 
 const DRAWS = 1_000_000;
 const RESET = 'meta l4proto tcp reject with tcp reset';
-const REFUSAL: Fate = { fate: [RESET, 'reject'] };
+const REJECT_RULES: DropRules = { rules: [RESET, 'reject'] };
 
-const luckyRule = (share: number): string => `numgen random mod ${DRAWS} >= ${Math.round(share * DRAWS)} accept`;
+const randomAcceptRule = (fraction: number): string => `numgen random mod ${DRAWS} >= ${Math.round(fraction * DRAWS)} accept`;
 const egressOf = (name: string): string => `type filter hook egress device "${name}" priority 0;`;
 
-async function silence({ interfaces }: Site, { host, tag }: HostContext): Promise<Fate> {
-  if ((await tryChain(host, 'netdev', egressOf('lo'))).code !== 0) return { fate: ['drop'] };
+async function silentDropRules({ interfaces }: ResolvedTraffic, { host, tag }: HostFaultContext): Promise<DropRules> {
+  if ((await tryChain(host, 'netdev', egressOf('lo'))).code !== 0) return { rules: ['drop'] };
   const mark = `${handleOf(tag)}:dead`;
   const exits = [...new Set(['lo', ...interfaces])];
   return {
-    fate: [`meta iif 0 meta l4proto udp meta priority set ${mark} accept`, 'drop'],
-    more: {
-      inet: block('chain other_exits', [
+    rules: [`meta iif 0 meta l4proto udp meta priority set ${mark} accept`, 'drop'],
+    extraChains: {
+      inet: nftBlock('chain other_exits', [
         'type filter hook postrouting priority 0;',
         `meta priority ${mark} oifname != ${namesSet(exits)} drop`,
       ]),
-      netdev: exits.flatMap((name, index) => block(`chain exit_${index}`, [egressOf(name), `meta priority ${mark} drop`])),
+      netdev: exits.flatMap((name, index) => nftBlock(`chain exit_${index}`, [egressOf(name), `meta priority ${mark} drop`])),
     },
   };
 }
 
-async function take(traffic: Traffic, matchesOf: (site: Site) => Result<Matches>, mode: Mode, context: HostContext, share = 1): Changes {
-  const site = await siteOf(traffic, context);
+async function dropChanges(
+  traffic: TrafficSelection,
+  matchesOf: (site: ResolvedTraffic) => Result<NftMatches>,
+  mode: DropMode,
+  context: HostFaultContext,
+  fraction = 1,
+): Changes {
+  const site = await resolveTraffic(traffic, context);
   if (!site.ok) return site;
   const matches = matchesOf(site.value);
   if (!matches.ok) return matches;
-  const taken = mode === 'silent' ? await silence(site.value, context) : REFUSAL;
-  const fate = share < 1 ? [luckyRule(share), ...taken.fate] : taken.fate;
-  return ok([tableChange({ ...taken, traffic, site: site.value, matches: matches.value, fate }, context)]);
+  const dropRules = mode === 'silent' ? await silentDropRules(site.value, context) : REJECT_RULES;
+  const rules = fraction < 1 ? [randomAcceptRule(fraction), ...dropRules.rules] : dropRules.rules;
+  return ok([tableChange({ ...dropRules, traffic, site: site.value, matches: matches.value, rules }, context)]);
 }
 
 /** `fraction` is the drop probability of each packet in each direction. */
-export const dropOnPath = (traffic: Traffic, context: HostContext, share = 1): Changes =>
-  take(traffic, (site) => pathMatches(traffic, site), 'silent', context, share);
+export const dropOnPath = (traffic: TrafficSelection, context: HostFaultContext, fraction = 1): Changes =>
+  dropChanges(traffic, (site) => pathMatches(traffic, site), 'silent', context, fraction);
 
-export const cutService = (traffic: Traffic, mode: Mode, context: HostContext): Changes =>
-  take(traffic, (site) => serviceMatches(traffic, mode, site), mode, context);
+export const blockService = (traffic: TrafficSelection, mode: DropMode, context: HostFaultContext): Changes =>
+  dropChanges(traffic, (site) => serviceMatches(traffic, mode, site), mode, context);
 
-export const closeOwnPorts = (traffic: Traffic, mode: Mode, context: HostContext): Changes =>
-  take(traffic, (site) => ownPortMatches(traffic, mode, site), mode, context);
+export const closeOwnPorts = (traffic: TrafficSelection, mode: DropMode, context: HostFaultContext): Changes =>
+  dropChanges(traffic, (site) => ownPortMatches(traffic, mode, site), mode, context);
 
-export const lacksForDrops = (host: Host, share = 1): Promise<string | null> => lacksNft(host, share < 1 ? luckyRule(share) : 'drop');
+export const missingForDrops = (host: HostProbe, fraction = 1): Promise<string | null> =>
+  missingForNft(host, fraction < 1 ? randomAcceptRule(fraction) : 'drop');
 
-export const lacksForMode = (host: Host, { mode }: { readonly mode: Mode }): Promise<string | null> =>
-  lacksNft(host, mode === 'silent' ? 'drop' : RESET);
+export const missingForMode = (host: HostProbe, { mode }: { readonly mode: DropMode }): Promise<string | null> =>
+  missingForNft(host, mode === 'silent' ? 'drop' : RESET);

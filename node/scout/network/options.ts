@@ -4,7 +4,7 @@
 
 import { isIP } from 'node:net';
 import { z } from 'zod';
-import type { Reach } from '../../faults/fault.ts';
+import type { FaultScope } from '../../faults/fault.ts';
 import type { Labels } from '../../plan/fault-types.ts';
 
 /** Maximum entries per list. Each host name needs a lookup, so more would delay the fault. */
@@ -23,24 +23,24 @@ export function familyOf(text: string): number {
 const listOf = <Item>(item: z.ZodType<Item>) => z.union([item.transform((one) => [one]), z.array(item).min(1).max(LISTED_MAX)]);
 
 /** Accepts the full object, or only the value of its main key. */
-export const withShortForm = <Options>(key: string, short: z.ZodType, whole: z.ZodType<Options>): z.ZodType<Options> =>
-  z.union([short.transform((value): unknown => ({ [key]: value })).pipe(whole), whole]);
+export const withShortForm = <Options>(key: string, short: z.ZodType, full: z.ZodType<Options>): z.ZodType<Options> =>
+  z.union([short.transform((value): unknown => ({ [key]: value })).pipe(full), full]);
 
 /** A short form with a unit. A bare number is accepted here, so that the later error can name the missing unit. */
-export const amountShape = z.union([z.string(), z.number()]).transform(String);
+export const amountSchema = z.union([z.string(), z.number()]).transform(String);
 
-export const labelsShape = z
+export const labelsSchema = z
   .record(z.string(), z.union([z.string(), z.number().transform(String)]))
   .refine((labels) => Object.keys(labels).length > 0, 'expected a label, such as { zone: b }');
 
-const placeShape = z
+const peerAddressSchema = z
   .string()
   .refine((text) => familyOf(text) !== 0 || HOST_NAME.test(text), 'expected an address, a network such as 10.1.0.0/16, or a host name');
 
-export type Peers = readonly (string | Labels)[] | 'all';
+export type PeerSelection = readonly (string | Labels)[] | 'all';
 
-export const peersShape = listOf<string | Labels>(z.union([placeShape, labelsShape]))
-  .transform((peers): Peers => (peers.includes('all') ? 'all' : peers))
+export const peersSchema = listOf<string | Labels>(z.union([peerAddressSchema, labelsSchema]))
+  .transform((peers): PeerSelection => (peers.includes('all') ? 'all' : peers))
   .meta({ description: 'Addresses, networks, host names, nodes selected by labels, or all.' });
 
 const PORT_MAX = 65_535;
@@ -51,42 +51,42 @@ function portsIn(written: number | string): number[] {
   return first >= 1 && last <= PORT_MAX ? Array.from({ length: last - first + 1 }, (_, index) => first + index) : [];
 }
 
-export const portShape = z
+export const portSchema = z
   .union([z.number(), z.string()])
   .refine((written) => portsIn(written).length > 0, `expected a port from 1 to ${PORT_MAX}, or a range such as 10000-20000`);
 
 /** Parses to a list of unique ports in ascending order. */
-export const portsShape = listOf(portShape)
+export const portsSchema = listOf(portSchema)
   .transform((written) => [...new Set(written.flatMap(portsIn))].sort((one, other) => one - other))
   .meta({ description: 'Ports and ranges: 5060, 10000-20000.' });
 
-export const protocolShape = z.enum(['tcp', 'udp']);
+export const protocolSchema = z.enum(['tcp', 'udp']);
 
-export const modeShape = z
+export const modeSchema = z
   .enum(['silent', 'refusing'])
   .meta({ description: 'silent: packets are dropped; refusing: packets are rejected, so the sender fails immediately.' });
-export type Mode = z.output<typeof modeShape>;
+export type DropMode = z.output<typeof modeSchema>;
 
-export const directionShape = z
+export const directionSchema = z
   .enum(['both', 'in', 'out'])
   .default('both')
   .meta({ description: 'Direction of the traffic, as seen from this host.' });
 
 /** Options that restrict a network fault to part of the traffic. */
-export const narrowingKeys = {
-  ports: portsShape.optional(),
-  protocol: protocolShape.optional(),
+export const trafficFilterFields = {
+  ports: portsSchema.optional(),
+  protocol: protocolSchema.optional(),
   interfaces: listOf(z.string().regex(INTERFACE_NAME, 'expected the name of an interface, such as eth0')).optional(),
   ssh: z.enum(['open', 'cut']).optional().meta({ description: 'TCP port 22 stays open unless this is set to cut or 22 is the only port.' }),
 };
 
 /** A traffic selection. An omitted field does not restrict it. */
-export interface Traffic extends z.output<z.ZodObject<typeof narrowingKeys>> {
-  readonly peers?: Peers | undefined;
-  readonly direction?: z.output<typeof directionShape>;
+export interface TrafficSelection extends z.output<z.ZodObject<typeof trafficFilterFields>> {
+  readonly peers?: PeerSelection | undefined;
+  readonly direction?: z.output<typeof directionSchema>;
 }
 
-export const reachOf = ({ peers = 'all', ports }: Traffic): Reach => ({ peers, ports: ports ?? 'all' });
+export const trafficScopeOf = ({ peers = 'all', ports }: TrafficSelection): FaultScope => ({ peers, ports: ports ?? 'all' });
 
 /** Formats ports as '80, 8000-8010', for messages and for nft. */
 export function portsText(ascending: readonly number[]): string {
@@ -97,21 +97,21 @@ export function portsText(ascending: readonly number[]): string {
 
 export const labelsText = (labels: Labels): string => Object.entries(labels).flat().join(' ');
 
-export const peersText = (peers: Peers): string =>
+export const peersText = (peers: PeerSelection): string =>
   peers === 'all' ? 'everybody' : peers.map((peer) => (typeof peer === 'string' ? peer : labelsText(peer))).join(', ');
 
 /** Returns text such as 'TCP 2181', 'port 53' or 'UDP', or ''. */
-export function serviceText({ ports, protocol }: Traffic): string {
+export function serviceText({ ports, protocol }: TrafficSelection): string {
   if (ports === undefined) return protocol?.toUpperCase() ?? '';
   return `${protocol?.toUpperCase() ?? (ports.length === 1 ? 'port' : 'ports')} ${portsText(ports)}`;
 }
 
 /** Returns text such as 'to and from zone b (UDP, eth1)'. */
-export function trafficText(traffic: Traffic): string {
+export function trafficText(traffic: TrafficSelection): string {
   const { peers = 'all', direction = 'both', interfaces = [], ssh } = traffic;
-  const way = { both: 'to and from', in: 'from', out: 'to' }[direction];
+  const preposition = { both: 'to and from', in: 'from', out: 'to' }[direction];
   const details = [serviceText(traffic), ...interfaces, ssh === 'cut' ? 'including ssh' : ''].filter((text) => text !== '');
-  return `${way} ${peersText(peers)}${details.length > 0 ? ` (${details.join(', ')})` : ''}`;
+  return `${preposition} ${peersText(peers)}${details.length > 0 ? ` (${details.join(', ')})` : ''}`;
 }
 
-export const modeText = (mode: Mode): string => (mode === 'silent' ? 'does not respond' : 'refuses');
+export const modeText = (mode: DropMode): string => (mode === 'silent' ? 'does not respond' : 'refuses');

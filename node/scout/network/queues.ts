@@ -5,13 +5,13 @@
 
 import { z } from 'zod';
 import { ok, type Result } from '../../base/errors.ts';
-import type { Change, Host, HostContext } from '../../faults/fault.ts';
+import type { HostChange, HostFaultContext, HostProbe } from '../../faults/fault.ts';
 import { pathMatches } from './matches.ts';
-import type { Traffic } from './options.ts';
-import { askRows, refuse, siteOf } from './site.ts';
-import { handleOf, lacksNft, tableChange } from './table.ts';
+import type { TrafficSelection } from './options.ts';
+import { networkFaultError, queryRows, resolveTraffic } from './site.ts';
+import { handleOf, missingForNft, tableChange } from './table.ts';
 
-export interface Queue {
+export interface FaultQueue {
   readonly rateBps: number;
   /** The leaf qdisc, in tc syntax. */
   readonly qdisc: string;
@@ -25,8 +25,8 @@ const DIRECT_PACKETS = 10_000;
 
 export const bytesIn = (ms: number, rateBps: number): number => Math.round((rateBps / 8) * (ms / 1000));
 
-const qdiscShape = z.object({ kind: z.string(), handle: z.string(), dev: z.string() });
-type Qdisc = z.output<typeof qdiscShape>;
+const qdiscSchema = z.object({ kind: z.string(), handle: z.string(), dev: z.string() });
+type Qdisc = z.output<typeof qdiscSchema>;
 
 /** `defaultKind` is empty if it cannot be read, as in containers. */
 function wouldBeLost({ kind, handle }: Qdisc, defaultKind: string): boolean {
@@ -34,7 +34,7 @@ function wouldBeLost({ kind, handle }: Qdisc, defaultKind: string): boolean {
   return handle !== '0:' || (defaultKind !== '' && !['noqueue', 'mq', defaultKind].includes(kind));
 }
 
-function queueChange(name: string, handle: string, { rateBps, qdisc }: Queue): Change {
+function queueChange(name: string, handle: string, { rateBps, qdisc }: FaultQueue): HostChange {
   const burst = Math.max(FRAME_BYTES, bytesIn(BURST_MS, rateBps));
   const rate = `rate ${Math.round(rateBps)}bit burst ${burst} cburst ${burst} quantum ${FRAME_BYTES}`;
   // If another qdisc was installed in the meantime, both `add` and `del` with a handle fail and leave it intact.
@@ -52,11 +52,15 @@ function queueChange(name: string, handle: string, { rateBps, qdisc }: Queue): C
   };
 }
 
-export async function holdBack(traffic: Traffic, queue: Queue, context: HostContext): Promise<Result<readonly Change[]>> {
+export async function queueChanges(
+  traffic: TrafficSelection,
+  queue: FaultQueue,
+  context: HostFaultContext,
+): Promise<Result<readonly HostChange[]>> {
   const [site, qdiscs, defaultKind] = await Promise.all([
-    siteOf(traffic, context),
-    askRows(context.host, ['tc', '-j', 'qdisc', 'show'], qdiscShape),
-    context.host.ask({ run: ['cat', '/proc/sys/net/core/default_qdisc'] }),
+    resolveTraffic(traffic, context),
+    queryRows(context.host, ['tc', '-j', 'qdisc', 'show'], qdiscSchema),
+    context.host.query({ run: ['cat', '/proc/sys/net/core/default_qdisc'] }),
   ]);
   if (!site.ok) return site;
   if (!qdiscs.ok) return qdiscs;
@@ -65,7 +69,7 @@ export async function holdBack(traffic: Traffic, queue: Queue, context: HostCont
   const interfaces = new Set(site.value.interfaces);
   const foreign = qdiscs.value.find((qdisc) => interfaces.has(qdisc.dev) && wouldBeLost(qdisc, defaultKind.out.trim()));
   if (foreign !== undefined) {
-    return refuse(
+    return networkFaultError(
       `${foreign.dev} has a qdisc that would be lost (${foreign.kind} ${foreign.handle})`,
       'choose other `interfaces`, or apply the fault to the hosts at the other end; an interface supports one delay or bandwidth fault at a time',
     );
@@ -73,7 +77,7 @@ export async function holdBack(traffic: Traffic, queue: Queue, context: HostCont
   const handle = handleOf(context.tag);
   return ok([
     ...[...interfaces].map((name) => queueChange(name, handle, queue)),
-    tableChange({ traffic, site: site.value, matches: matches.value, fate: [`meta priority set ${handle}:1`], isEarly: true }, context),
+    tableChange({ traffic, site: site.value, matches: matches.value, rules: [`meta priority set ${handle}:1`], isEarly: true }, context),
   ]);
 }
 
@@ -81,15 +85,15 @@ export async function holdBack(traffic: Traffic, queue: Queue, context: HostCont
  * The only way to test for a qdisc is to create one, so this uses a temporary network namespace. If that is not
  * possible, the fault itself reports the error.
  */
-async function isUnknown(host: Host, kind: string): Promise<boolean> {
-  const { err } = await host.ask({ run: ['unshare', '--net', 'tc', 'qdisc', 'add', 'dev', 'lo', 'root', kind] });
+async function isUnknown(host: HostProbe, kind: string): Promise<boolean> {
+  const { err } = await host.query({ run: ['unshare', '--net', 'tc', 'qdisc', 'add', 'dev', 'lo', 'root', kind] });
   return /qdisc (kind is unknown|not found)|RTNETLINK answers: No such file/.test(err);
 }
 
-export async function lacksForQueues(host: Host, ...kinds: string[]): Promise<string | null> {
-  if ((await host.ask({ run: ['tc', '-V'] })).code !== 0) return 'tc is missing: install iproute2 (iproute-tc on Red Hat)';
+export async function missingForQueues(host: HostProbe, ...kinds: string[]): Promise<string | null> {
+  if ((await host.query({ run: ['tc', '-V'] })).code !== 0) return 'tc is missing: install iproute2 (iproute-tc on Red Hat)';
   for (const kind of [...kinds, 'htb']) {
     if (await isUnknown(host, kind)) return `this kernel has no ${kind}: install its module sch_${kind} (kernel-modules-extra on Red Hat)`;
   }
-  return lacksNft(host);
+  return missingForNft(host);
 }

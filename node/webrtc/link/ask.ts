@@ -3,27 +3,32 @@
 // with the request's key.
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
-import type { Ports } from './ports.ts';
+import type { LinkSockets } from './ports.ts';
 import { randomBytes } from './small-crypto.ts';
-import { type Attribute, CLASS, encodeStun, isAuthentic, STUN_ID_BYTES, type StunKey, type StunMessage } from './stun.ts';
+import { CLASS, encodeStun, isAuthentic, STUN_ID_BYTES, type StunAttribute, type StunKey, type StunMessage } from './stun.ts';
 
-export interface Asking {
+export interface StunTransactionContext {
   readonly clock: Clock;
-  readonly askers: Ports['askers'];
+  readonly transactions: LinkSockets['transactions'];
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
   readonly isReliable: boolean;
   readonly send: (request: Uint8Array) => void;
 }
 
-const REPEAT_MS_FIRST = 250;
-const REPEAT_MS_MAX = 4_000;
+const RETRANSMIT_MS_FIRST = 250;
+const RETRANSMIT_MS_MAX = 4_000;
 
 export const transactionId = (): string => randomBytes(STUN_ID_BYTES).toString('hex');
 
 /** Sends the request immediately. Resolves to null if there is no response. */
-export function ask(asking: Asking, method: number, attributes: readonly Attribute[], key: StunKey | null): Promise<StunMessage | null> {
-  const { clock, askers, signal, timeoutMs, isReliable, send } = asking;
+export function sendStunRequest(
+  context: StunTransactionContext,
+  method: number,
+  attributes: readonly StunAttribute[],
+  key: StunKey | null,
+): Promise<StunMessage | null> {
+  const { clock, transactions, signal, timeoutMs, isReliable, send } = context;
   if (signal.aborted) return Promise.resolve(null);
   const id = transactionId();
   const request = encodeStun(method | CLASS.request, id, attributes, key);
@@ -33,21 +38,23 @@ export function ask(asking: Asking, method: number, attributes: readonly Attribu
     const giveUp = (): void => finish(null);
     function finish(response: StunMessage | null): void {
       clock.cancel(timer);
-      askers.delete(id);
+      transactions.delete(id);
       signal.removeEventListener('abort', giveUp);
       resolve(response);
     }
     function attempt(waitMs: number): void {
       const nextMs = clock.nowMs() + waitMs;
       timer =
-        isReliable || nextMs >= untilMs ? clock.at(untilMs, giveUp) : clock.at(nextMs, () => attempt(Math.min(REPEAT_MS_MAX, 2 * waitMs)));
+        isReliable || nextMs >= untilMs
+          ? clock.at(untilMs, giveUp)
+          : clock.at(nextMs, () => attempt(Math.min(RETRANSMIT_MS_MAX, 2 * waitMs)));
       send(request);
     }
-    askers.set(id, (response) => {
+    transactions.set(id, (response) => {
       if (response.class === CLASS.error || (response.class === CLASS.success && (key === null || isAuthentic(response, key))))
         finish(response);
     });
     signal.addEventListener('abort', giveUp);
-    attempt(REPEAT_MS_FIRST);
+    attempt(RETRANSMIT_MS_FIRST);
   });
 }

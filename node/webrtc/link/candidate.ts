@@ -5,17 +5,17 @@ import { isIP } from 'node:net';
 import { crc32 } from 'node:zlib';
 import { formatIpv6, parseIpv6 } from '../../media/ip-text.ts';
 
-export interface Place {
+export interface IceAddress {
   /** An IP literal without brackets, or a hostname. */
   readonly host: string;
   readonly port: number;
 }
 
-export interface Candidate extends Place {
+export interface IceCandidate extends IceAddress {
   readonly priority: number;
 }
 
-export interface ServerPlace extends Place {
+export interface IceServerAddress extends IceAddress {
   readonly isRelay: boolean;
   readonly transport: 'udp' | 'tcp' | 'tls';
 }
@@ -26,42 +26,44 @@ const CANDIDATE = /^(?:a=)?(?:candidate:)?\S{1,64} 1 udp (\d{1,10}) (\S{1,253}) 
 const SERVER = /^(stun|turns?):(?:\[([\da-f:.]+)\]|([\w.-]+))(?::(\d{1,5}))?(?:\?transport=(udp|tcp))?$/i;
 const NAME = /^(?:[\w-]{1,63}\.)*[a-z][\w-]{0,62}$/i;
 /** Unspecified, multicast and broadcast addresses. For IPv6 also IPv4-mapped ones, and link-local ones, which need a zone. */
-const NOBODYS = /^(?:(?:0|22[4-9]|23\d|255)\.|::$|::ffff:|ff\w\w:|fe[89ab]\w:)/;
+const UNUSABLE_ADDRESS = /^(?:(?:0|22[4-9]|23\d|255)\.|::$|::ffff:|ff\w\w:|fe[89ab]\w:)/;
 
 const isPort = (port: number): boolean => port >= 1 && port <= 65_535;
 
-export const placeText = ({ host, port }: { readonly host: string; readonly port: number | '*' }): string =>
+export const formatIceAddress = ({ host, port }: { readonly host: string; readonly port: number | '*' }): string =>
   host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 
 /** `rank` orders candidates of the same type, starting at 0 for the best. */
-export const priorityOf = (type: keyof typeof PREFERENCES, rank = 0): number => (PREFERENCES[type] << 24) | ((65_535 - rank) << 8) | 255;
+export const candidatePriority = (type: keyof typeof PREFERENCES, rank = 0): number =>
+  (PREFERENCES[type] << 24) | ((65_535 - rank) << 8) | 255;
 
 /** Returns the host in canonical form, or null if it cannot be a destination. */
 export function usableHost(text: string): string | null {
   const family = text.includes('%') ? 0 : isIP(text);
   if (family === 0) return NAME.test(text) ? text.toLowerCase() : null;
   const host = family === 6 ? formatIpv6(parseIpv6(text)) : text;
-  return NOBODYS.test(host) ? null : host;
+  return UNUSABLE_ADDRESS.test(host) ? null : host;
 }
 
-export function parseCandidate(line: string): Candidate | null {
+export function parseCandidate(line: string): IceCandidate | null {
   const [, priority, address = '', port] = CANDIDATE.exec(line.trim()) ?? [];
   const host = usableHost(address);
   return host === null || !isPort(Number(port)) ? null : { host, port: Number(port), priority: Number(priority) };
 }
 
-export function formatCandidate(type: 'host' | 'srflx' | 'relay', { host, port, priority }: Candidate): string {
+export function formatCandidate(type: 'host' | 'srflx' | 'relay', { host, port, priority }: IceCandidate): string {
   // The grammar requires a related address, but allows it to be masked.
   const related = type === 'host' ? '' : ` raddr ${host.includes(':') ? '::' : '0.0.0.0'} rport 9`;
   return `candidate:${crc32(`${priority} ${host}`)} 1 udp ${priority} ${host} ${port} typ ${type}${related}`;
 }
 
 /** Returns null for an invalid URL, for STUN over TCP and for TURN over DTLS. */
-export function parseServerUrl(url: string): ServerPlace | null {
-  const [, scheme, literal, name, portText, asked] = SERVER.exec(url.toLowerCase()) ?? [];
+export function parseIceServerUrl(url: string): IceServerAddress | null {
+  const [, scheme, literal, name, portText, transport] = SERVER.exec(url.toLowerCase()) ?? [];
   const host = usableHost(literal ?? name ?? '');
   const port = Number(portText ?? (scheme === 'turns' ? 5349 : 3478));
-  if (host === null || !isPort(port) || (scheme === 'stun' && asked === 'tcp') || (scheme === 'turns' && asked === 'udp')) return null;
+  if (host === null || !isPort(port) || (scheme === 'stun' && transport === 'tcp') || (scheme === 'turns' && transport === 'udp'))
+    return null;
   if (scheme === 'turns') return { host, port, isRelay: true, transport: 'tls' };
-  return { host, port, isRelay: scheme === 'turn', transport: asked === 'tcp' ? 'tcp' : 'udp' };
+  return { host, port, isRelay: scheme === 'turn', transport: transport === 'tcp' ? 'tcp' : 'udp' };
 }

@@ -7,8 +7,8 @@ import type { Clock, TimerEntry } from '../../base/clock.ts';
 import { DTLS_MTU_BYTES, type DtlsHandshake, type DtlsSession, type OpenSsl } from '../../media/openssl.ts';
 import { read16 } from '../../wire/big-endian.ts';
 import type { MasterKey } from '../../wire/srtp.ts';
-import { MASTER_KEY_BYTES, SUITES, type Suite } from '../../wire/srtp-cipher.ts';
-import { type Carrier, timeIsUp, wrongCertificate } from './security.ts';
+import { MASTER_KEY_BYTES, SRTP_SUITES, type SrtpSuite } from '../../wire/srtp-cipher.ts';
+import { type DatagramCarrier, dtlsTimeoutFailure, fingerprintMismatch } from './security.ts';
 import { hmac } from './small-crypto.ts';
 import type { LinkParameters } from './types.ts';
 
@@ -20,16 +20,16 @@ export interface DtlsInit {
   readonly isClient: boolean;
   readonly fingerprints: Fingerprints;
   readonly timeoutMs: number;
-  readonly carrier: Carrier;
+  readonly carrier: DatagramCarrier;
   readonly onKeys: (ours: MasterKey, theirs: MasterKey) => void;
 }
 
-const OFFERED: readonly Suite[] = ['AEAD_AES_128_GCM', 'AES_CM_128_HMAC_SHA1_80'];
+const OFFERED: readonly SrtpSuite[] = ['AEAD_AES_128_GCM', 'AES_CM_128_HMAC_SHA1_80'];
 const HASHES = ['sha-512', 'sha-384', 'sha-256', 'sha-224', 'sha-1'];
 /** Interval for checking OpenSSL's retransmission timer. */
 const POLL_MS = 130;
 /** Maximum retransmissions of the last flight. Peers give up sooner. */
-const REPEATS_MAX = 16;
+const RETRANSMITS_MAX = 16;
 const RECORD_HEADER_BYTES = 13;
 const CHANGE_CIPHER_SPEC = 20;
 const ALERT = 21;
@@ -94,14 +94,14 @@ function openAlert(record: Uint8Array, secrets: Uint8Array, isFromClient: boolea
   }
 }
 
-export class Dtls {
+export class DtlsTransport {
   readonly #init: DtlsInit;
   #handshake: DtlsHandshake | null;
   /** `lastFlight` is empty for a client, because the server sends the final flight. */
-  #kept: (Pick<DtlsSession, 'secrets' | 'farewell'> & { readonly lastFlight: Uint8Array }) | null = null;
+  #kept: (Pick<DtlsSession, 'secrets' | 'closeNotify'> & { readonly lastFlight: Uint8Array }) | null = null;
   #timer: TimerEntry | null = null;
-  #hasHeard = false;
-  #repeats = 0;
+  #hasReceived = false;
+  #retransmits = 0;
 
   constructor(init: DtlsInit) {
     this.#init = init;
@@ -112,14 +112,14 @@ export class Dtls {
     this.#poll(this.#init.clock.nowMs() + this.#init.timeoutMs);
   }
 
-  take(datagram: Uint8Array): void {
-    this.#hasHeard = true;
+  receive(datagram: Uint8Array): void {
+    this.#hasReceived = true;
     if (this.#handshake !== null) return this.#step(datagram);
     const kept = this.#kept;
     const record = recordsOf(datagram).find(([type, , , , epoch]) => epoch === 1 && (type === HANDSHAKE || type === ALERT));
     if (kept === null || record === undefined) return;
     if (record[0] === HANDSHAKE) {
-      if (this.#repeats++ < REPEATS_MAX) this.#send(kept.lastFlight);
+      if (this.#retransmits++ < RETRANSMITS_MAX) this.#send(kept.lastFlight);
     } else if (record.length === ALERT_BYTES) {
       const [level, description] = openAlert(record, kept.secrets, !this.#init.isClient) ?? [];
       if (description === CLOSE_NOTIFY) this.#end('dtls-closed', 'closed the connection (DTLS close_notify)');
@@ -130,14 +130,14 @@ export class Dtls {
   /** Sends close_notify if the handshake has completed. */
   close(): void {
     this.#endHandshake();
-    if (this.#kept !== null) this.#send(this.#kept.farewell);
+    if (this.#kept !== null) this.#send(this.#kept.closeNotify);
     this.#kept = null;
   }
 
   #poll(untilMs: number): void {
     const { clock, isClient, timeoutMs } = this.#init;
     const nowMs = clock.nowMs();
-    if (nowMs >= untilMs) return this.#end(...timeIsUp(timeoutMs, this.#hasHeard, isClient));
+    if (nowMs >= untilMs) return this.#end(...dtlsTimeoutFailure(timeoutMs, this.#hasReceived, isClient));
     this.#timer = clock.at(Math.min(untilMs, nowMs + POLL_MS), () => this.#poll(untilMs));
     this.#step(null);
   }
@@ -149,16 +149,16 @@ export class Dtls {
     if (outcome !== null) this.#end('dtls-handshake', `failed the DTLS handshake: ${outcome}`);
   }
 
-  #finish({ suite, keyingMaterial, peerCertificate, secrets, farewell }: DtlsSession, records: Uint8Array): void {
+  #finish({ suite, keyingMaterial, peerCertificate, secrets, closeNotify }: DtlsSession, records: Uint8Array): void {
     const { isClient, onKeys } = this.#init;
     this.#endHandshake();
-    this.#kept = { secrets, farewell, lastFlight: isClient ? new Uint8Array() : lastFlightOf(records) };
+    this.#kept = { secrets, closeNotify, lastFlight: isClient ? new Uint8Array() : lastFlightOf(records) };
     this.#send(this.#kept.lastFlight);
-    const promised = usableFingerprints(this.#init.fingerprints);
-    const shown = fingerprintOf(peerCertificate, promised[0]?.algorithm ?? 'sha-256');
-    if (!promised.some(({ value }) => value === shown)) return this.#end(...wrongCertificate(shown));
+    const expected = usableFingerprints(this.#init.fingerprints);
+    const presented = fingerprintOf(peerCertificate, expected[0]?.algorithm ?? 'sha-256');
+    if (!expected.some(({ value }) => value === presented)) return this.#end(...fingerprintMismatch(presented));
     if (suite === null) return this.#end('dtls-no-srtp', `supports neither of the SRTP profiles ${OFFERED.join(' and ')}`);
-    const { saltBytes } = SUITES[suite];
+    const { saltBytes } = SRTP_SUITES[suite];
     const part = (at: number, bytes: number): Uint8Array => keyingMaterial.subarray(at, at + bytes);
     const keyOf = (side: number): MasterKey => ({
       suite,

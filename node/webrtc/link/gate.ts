@@ -6,9 +6,17 @@ import { setMaxListeners } from 'node:events';
 import { isIP } from 'node:net';
 import type { Clock } from '../../base/clock.ts';
 import { networkCause } from '../../base/network-cause.ts';
-import { type Candidate, type Place, parseCandidate, parseServerUrl, placeText, type ServerPlace, usableHost } from './candidate.ts';
-import { askMdns, MDNS_GROUP } from './mdns.ts';
-import type { Routes } from './routes.ts';
+import {
+  formatIceAddress,
+  type IceAddress,
+  type IceCandidate,
+  type IceServerAddress,
+  parseCandidate,
+  parseIceServerUrl,
+  usableHost,
+} from './candidate.ts';
+import { MDNS_GROUP, queryMdns } from './mdns.ts';
+import type { RouteCache } from './routes.ts';
 import type { IceServer, LinkFailure, LinkInit } from './types.ts';
 
 /** Maximum number of candidates considered per ICE session. */
@@ -20,39 +28,39 @@ const USERNAME_LENGTH_MAX = 512;
 /** Maximum number of notes of each kind in a failure. */
 const NOTES_MAX = 4;
 
-export interface GateInit extends Pick<LinkInit, 'toward' | 'admitTarget'> {
+export interface AddressGateInit extends Pick<LinkInit, 'toward' | 'admitTarget'> {
   readonly clock: Clock;
-  readonly routes: Routes;
+  readonly routes: RouteCache;
   readonly towardAddresses: readonly string[];
   /** The local address on the route to the server. */
   readonly source: string;
 }
 
-export interface AdmittedServer extends IceServer, ServerPlace {
+export interface AdmittedServer extends IceServer, IceServerAddress {
   readonly address: string;
 }
 
-export const targetFailure = (cause: string, detail: string): LinkFailure => ({ side: 'target', cause, detail });
+export const linkTargetFailure = (cause: string, detail: string): LinkFailure => ({ side: 'target', cause, detail });
 
 /** Converts a system error that occurred while contacting `where`. */
-export function failureOfError(phase: 'ice' | 'turn', where: string, thrown: unknown): LinkFailure {
+export function linkFailureOfError(phase: 'ice' | 'turn', where: string, thrown: unknown): LinkFailure {
   const error = thrown as NodeJS.ErrnoException;
   const { side, cause } = networkCause(error);
   const detail = `${where}: ${error.code ?? error.message}${error.code?.includes('CERT') ? ' (use NODE_EXTRA_CA_CERTS to trust a private CA)' : ''}`;
   // A machine without IPv6 returns this error, which does not mean that its sockets are exhausted.
-  if (error.code === 'EADDRNOTAVAIL' && where.includes('[')) return targetFailure(`${phase}-unreachable`, detail);
+  if (error.code === 'EADDRNOTAVAIL' && where.includes('[')) return linkTargetFailure(`${phase}-unreachable`, detail);
   if (error instanceof RangeError) return { side: 'generator', cause: 'sockets-exhausted', detail };
   return { side, cause: side === 'generator' ? cause : `${phase}-${cause}`, detail };
 }
 
-const notAdmitted = (cause: string, who: string, patterns: readonly string[]): LinkFailure => ({
+const notAdmitted = (cause: string, subject: string, patterns: readonly string[]): LinkFailure => ({
   side: 'generator',
   cause,
-  detail: `${who} is not among the run's targets: if you are authorized to load it, add ${patterns.map((each) => `"${each}"`).join(' or ')} to \`targets\``,
+  detail: `${subject} is not among the run's targets: if you are authorized to load it, add ${patterns.map((each) => `"${each}"`).join(' or ')} to \`targets\``,
 });
 
-export class Gate {
-  readonly #init: GateInit;
+export class AddressGate {
+  readonly #init: AddressGateInit;
   /** Rejected addresses, as patterns for `targets`. */
   readonly #refused: string[] = [];
   readonly #notes: LinkFailure[] = [];
@@ -62,7 +70,7 @@ export class Gate {
   #candidateCount = 0;
   #nameCount = 0;
 
-  constructor(init: GateInit) {
+  constructor(init: AddressGateInit) {
     this.#init = init;
   }
 
@@ -83,15 +91,15 @@ export class Gate {
   }
 
   /** Checks an address of the peer. `name` is the hostname that it was resolved from. */
-  admits(place: Place, name = place.host): boolean {
-    if (this.#isListed(place, name)) return true;
-    const pattern = placeText({ host: place.host, port: '*' });
+  admits(remoteAddress: IceAddress, name = remoteAddress.host): boolean {
+    if (this.#isListed(remoteAddress, name)) return true;
+    const pattern = formatIceAddress({ host: remoteAddress.host, port: '*' });
     if (this.#refused.length < NOTES_MAX && !this.#refused.includes(pattern)) this.#refused.push(pattern);
     return false;
   }
 
   /** Resolves to the candidate with an allowed IP address, or to null. Never rejects. */
-  async candidate(line: string): Promise<Candidate | null> {
+  async candidate(line: string): Promise<IceCandidate | null> {
     this.#lineCount++;
     const candidate = this.#candidateCount < CANDIDATES_MAX ? parseCandidate(line) : null;
     if (candidate === null) return null;
@@ -113,22 +121,24 @@ export class Gate {
   /** Explains why a relay-only link has no relay. */
   whyNoRelay(): LinkFailure {
     const first = this.#notes.find(({ cause }) => !cause.startsWith('ice-'));
-    return first ?? targetFailure('turn-no-server', 'only relayed paths are allowed, but no turn: server is configured');
+    return first ?? linkTargetFailure('turn-no-server', 'only relayed paths are allowed, but no turn: server is configured');
   }
 
   /** Explains why no path works. `rejection` is the peer's error response to the connectivity checks. */
-  whyNoPath(tried: readonly Place[], refusal: string | null, waitedMs: number): LinkFailure {
-    const places = [...new Set(tried.map(placeText))].slice(0, NOTES_MAX).join(', ');
+  whyNoPath(tried: readonly IceAddress[], rejection: string | null, waitedMs: number): LinkFailure {
+    const addresses = [...new Set(tried.map(formatIceAddress))].slice(0, NOTES_MAX).join(', ');
     const reasons = this.#notes.filter(({ cause }) => cause === 'sockets-exhausted' || cause === 'turn-peer-refused');
-    if (refusal !== null) reasons.push(targetFailure('ice-refused', `${places} rejected the connectivity checks with ${refusal}`));
+    if (rejection !== null)
+      reasons.push(linkTargetFailure('ice-refused', `${addresses} rejected the connectivity checks with ${rejection}`));
     else if (tried.length > 0) {
       const advice = 'check that UDP is open and that the server advertises an address reachable from here';
-      reasons.push(targetFailure('ice-no-answer', `no response from ${places} within ${waitedMs} ms (${advice})`));
+      reasons.push(linkTargetFailure('ice-no-answer', `no response from ${addresses} within ${waitedMs} ms (${advice})`));
     }
     if (this.hasRefused) reasons.push(notAdmitted('ice-not-admitted', "the peer's media address", this.#refused));
     const given = this.#lineCount === 0 ? 'no candidate' : `no usable UDP candidate (out of ${this.#lineCount})`;
     const first =
-      reasons[0] ?? targetFailure('ice-no-candidate', `the peer provided ${given}, and sent no connectivity check within ${waitedMs} ms`);
+      reasons[0] ??
+      linkTargetFailure('ice-no-candidate', `the peer provided ${given}, and sent no connectivity check within ${waitedMs} ms`);
     return { ...first, detail: [...new Set([first, ...reasons, ...this.#notes])].map(({ detail }) => detail).join('; ') };
   }
 
@@ -145,15 +155,15 @@ export class Gate {
   }
 
   #noteUnusable(detail: string): null {
-    this.note(targetFailure('ice-no-candidate', detail));
+    this.note(linkTargetFailure('ice-no-candidate', detail));
     return null;
   }
 
-  #isListed({ host, port }: Place, name: string): boolean {
+  #isListed({ host, port }: IceAddress, name: string): boolean {
     const { toward, towardAddresses, admitTarget } = this.#init;
     return [...new Set([towardAddresses.includes(host) ? toward : name, name, host])].some((each) => {
       try {
-        admitTarget(placeText({ host: each, port }));
+        admitTarget(formatIceAddress({ host: each, port }));
         return true;
       } catch {
         return false;
@@ -167,28 +177,29 @@ export class Gate {
     // Longer names under .local are cluster names, which DNS resolves.
     const isMulticast = /^[^.]+\.local$/.test(name);
     if (isMulticast && !this.#isListed(MDNS_GROUP, MDNS_GROUP.host))
-      return this.#noteUnusable(`to resolve ${name} with mDNS, add "${placeText(MDNS_GROUP)}" to \`targets\``);
+      return this.#noteUnusable(`to resolve ${name} with mDNS, add "${formatIceAddress(MDNS_GROUP)}" to \`targets\``);
     try {
-      const address = isMulticast ? await askMdns(name, source, clock, this.signal) : (await routes.addressesOf(name))[0];
+      const address = isMulticast ? await queryMdns(name, source, clock, this.signal) : (await routes.addressesOf(name))[0];
       return usableHost(address ?? '') ?? this.#noteUnusable(`no address was found for ${name}`);
     } catch (error) {
-      this.note(failureOfError('ice', name, error));
+      this.note(linkFailureOfError('ice', name, error));
       return null;
     }
   }
 
   async #server(server: IceServer): Promise<AdmittedServer | undefined> {
-    const place = (server.username ?? '').length <= USERNAME_LENGTH_MAX ? parseServerUrl(server.url) : null;
-    if (place === null)
-      return this.note(targetFailure('turn-no-server', `${JSON.stringify(server.url.slice(0, 100))} is not a usable ICE server`));
-    const phase = place.isRelay ? 'turn' : 'ice';
+    const remoteAddress = (server.username ?? '').length <= USERNAME_LENGTH_MAX ? parseIceServerUrl(server.url) : null;
+    if (remoteAddress === null)
+      return this.note(linkTargetFailure('turn-no-server', `${JSON.stringify(server.url.slice(0, 100))} is not a usable ICE server`));
+    const phase = remoteAddress.isRelay ? 'turn' : 'ice';
     // Checked before the DNS lookup, because servers advertise public ICE servers and no traffic may leak to outsiders.
-    if (!this.#isListed(place, place.host)) return this.note(notAdmitted(`${phase}-not-admitted`, server.url, [placeText(place)]));
+    if (!this.#isListed(remoteAddress, remoteAddress.host))
+      return this.note(notAdmitted(`${phase}-not-admitted`, server.url, [formatIceAddress(remoteAddress)]));
     try {
-      const [address] = await this.#init.routes.addressesOf(place.host);
-      return { ...server, ...place, address: address as string };
+      const [address] = await this.#init.routes.addressesOf(remoteAddress.host);
+      return { ...server, ...remoteAddress, address: address as string };
     } catch (error) {
-      return this.note(failureOfError(phase, server.url, error));
+      return this.note(linkFailureOfError(phase, server.url, error));
     }
   }
 }

@@ -3,19 +3,19 @@
 // link.
 
 import { isIPv6 } from 'node:net';
-import { ask } from './ask.ts';
-import { formatCandidate, type Place, placeText, priorityOf } from './candidate.ts';
-import { type AdmittedServer, failureOfError, targetFailure } from './gate.ts';
-import type { Paths, PathsInit } from './paths.ts';
-import { ATTRIBUTE, METHOD, placeOf } from './stun.ts';
-import { Relay, type RelayInit } from './turn.ts';
-import { datagramLine, type LineUser, streamLine } from './turn-line.ts';
+import { sendStunRequest } from './ask.ts';
+import { candidatePriority, formatCandidate, formatIceAddress, type IceAddress } from './candidate.ts';
+import { type AdmittedServer, linkFailureOfError, linkTargetFailure } from './gate.ts';
+import type { LinkPaths, LinkPathsInit } from './paths.ts';
+import { ATTRIBUTE, METHOD, stunAddressOf } from './stun.ts';
+import { TurnRelay, type TurnRelayInit } from './turn.ts';
+import { createStreamTurnTransport, createUdpTurnTransport, type TurnTransportUser } from './turn-line.ts';
 import type { LinkInit } from './types.ts';
 
-export interface Gathering
-  extends Pick<PathsInit, 'network' | 'ports' | 'routes' | 'gate'>,
-    Pick<RelayInit, 'clock' | 'takeCheck' | 'onTrouble'> {
-  readonly paths: Paths;
+export interface GatherContext
+  extends Pick<LinkPathsInit, 'network' | 'ports' | 'routes' | 'gate'>,
+    Pick<TurnRelayInit, 'clock' | 'onCheck' | 'onFailure'> {
+  readonly paths: LinkPaths;
   readonly onCandidate: (line: string) => void;
 }
 
@@ -25,48 +25,49 @@ const OPTIONAL_WAIT_MS = 3_000;
 const PORTS_TRIED = 3;
 
 /** Resolves after the last candidate. Never rejects. */
-export async function gather({ iceServers, isRelayOnly, timeoutMs }: LinkInit, gathering: Gathering): Promise<void> {
-  const { gate, onCandidate } = gathering;
+export async function gatherServerCandidates({ iceServers, isRelayOnly, timeoutMs }: LinkInit, context: GatherContext): Promise<void> {
+  const { gate, onCandidate } = context;
   const waitMs = isRelayOnly ? timeoutMs : Math.min(timeoutMs, OPTIONAL_WAIT_MS);
-  const told = new Set<string>();
+  const emitted = new Set<string>();
   const servers = (await gate.servers(iceServers)).filter(({ isRelay }) => isRelay || !isRelayOnly);
-  const askOne = async (server: AdmittedServer, rank: number): Promise<void> => {
+  const gatherFrom = async (server: AdmittedServer, rank: number): Promise<void> => {
     const type = server.isRelay ? 'relay' : 'srflx';
-    const place = await (server.isRelay ? relayed : reflexive)(server, waitMs, gathering).catch((error) => {
-      gate.note(failureOfError(server.isRelay ? 'turn' : 'ice', server.url, error));
+    const place = await (server.isRelay ? relayed : reflexive)(server, waitMs, context).catch((error) => {
+      gate.note(linkFailureOfError(server.isRelay ? 'turn' : 'ice', server.url, error));
       return null;
     });
-    if (place === null || told.has(placeText(place))) return;
-    told.add(placeText(place));
-    onCandidate(formatCandidate(type, { ...place, priority: priorityOf(type, rank) }));
+    if (place === null || emitted.has(formatIceAddress(place))) return;
+    emitted.add(formatIceAddress(place));
+    onCandidate(formatCandidate(type, { ...place, priority: candidatePriority(type, rank) }));
   };
-  await Promise.all(servers.map(askOne));
+  await Promise.all(servers.map(gatherFrom));
 }
 
-async function reflexive(server: AdmittedServer, timeoutMs: number, gathering: Gathering): Promise<Place | null> {
-  const { clock, network, ports, routes, gate, paths } = gathering;
+async function reflexive(server: AdmittedServer, timeoutMs: number, context: GatherContext): Promise<IceAddress | null> {
+  const { clock, network, ports, routes, gate, paths } = context;
   const socket = await paths.socketAt(await routes.sourceToward(server.address));
   const to = network.address(server.address, server.port);
   const send = (request: Uint8Array): void => socket.send(request, to);
-  const response = await ask(
-    { clock, askers: ports.askers, signal: gate.signal, timeoutMs, isReliable: false, send },
+  const response = await sendStunRequest(
+    { clock, transactions: ports.transactions, signal: gate.signal, timeoutMs, isReliable: false, send },
     METHOD.binding,
     [],
     null,
   );
-  const mapped = response === null ? null : placeOf(response, ATTRIBUTE.mappedAddress);
-  if (mapped === null) gate.note(targetFailure('ice-no-answer', `${server.url} returned no mapped address within ${timeoutMs} ms`));
+  const mapped = response === null ? null : stunAddressOf(response, ATTRIBUTE.mappedAddress);
+  if (mapped === null) gate.note(linkTargetFailure('ice-no-answer', `${server.url} returned no mapped address within ${timeoutMs} ms`));
   const isHostCandidate = mapped?.host === gate.source && mapped.port === socket.local.port;
   return isHostCandidate ? null : mapped;
 }
 
-async function relayed(server: AdmittedServer, timeoutMs: number, gathering: Gathering): Promise<Place | null> {
-  const { clock, network, ports, routes, gate, paths, takeCheck, onTrouble } = gathering;
+async function relayed(server: AdmittedServer, timeoutMs: number, context: GatherContext): Promise<IceAddress | null> {
+  const { clock, network, ports, routes, gate, paths, onCheck, onFailure } = context;
   const to = network.address(server.address, server.port);
   for (let tries = 0; tries < PORTS_TRIED && !gate.signal.aborted; tries++) {
-    const socket = server.transport === 'udp' ? await ports.take(await routes.sourceToward(server.address), false) : null;
-    const openLine = (user: LineUser) => (socket === null ? streamLine(server, clock, user) : datagramLine(socket, to, user));
-    const relay = new Relay({ clock, network, askers: ports.askers, server, openLine, takeCheck, onTrouble });
+    const socket = server.transport === 'udp' ? await ports.acquire(await routes.sourceToward(server.address), false) : null;
+    const openTransport = (user: TurnTransportUser) =>
+      socket === null ? createStreamTurnTransport(server, clock, user) : createUdpTurnTransport(socket, to, user);
+    const relay = new TurnRelay({ clock, network, transactions: ports.transactions, server, openTransport, onCheck, onFailure });
     paths.adopt(relay);
     const outcome = await relay.allocate(isIPv6(gate.source), timeoutMs);
     if (outcome === 'failed') break;

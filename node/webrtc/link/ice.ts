@@ -3,30 +3,30 @@
 // randomness and sending are injected. An ICE restart creates a new agent.
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
-import { type Place, priorityOf } from './candidate.ts';
+import { candidatePriority, type IceAddress } from './candidate.ts';
 import {
   ATTRIBUTE,
-  type Attribute,
   CLASS,
   encodeStun,
   errorAttribute,
-  errorOf,
   isAuthentic,
   METHOD,
-  placeOf,
   STUN_ID_BYTES,
+  type StunAttribute,
   type StunMessage,
+  stunAddressOf,
+  stunErrorOf,
   usernameOf,
 } from './stun.ts';
 
-export interface Credentials {
+export interface IceCredentials {
   readonly ufrag: string;
   readonly password: string;
 }
 
 /** A path from a local address to one of the peer's. */
 export interface IcePath {
-  readonly remote: Place;
+  readonly remote: IceAddress;
   readonly isRelayed: boolean;
   /** Priority of the peer's candidate. */
   readonly priority: number;
@@ -36,10 +36,10 @@ export interface IcePath {
 export interface IceInit<Path extends IcePath> {
   readonly clock: Clock;
   readonly randomBytes: (count: number) => Buffer;
-  readonly local: Credentials;
+  readonly local: IceCredentials;
   readonly isControlling: boolean;
   /** Called again if the peer nominates another path. `mapped` is the local address as the peer sees it. */
-  readonly onSelected: (path: Path, mapped: Place | null, atMs: number) => void;
+  readonly onSelected: (path: Path, mapped: IceAddress | null, atMs: number) => void;
   /** Called once, after the agent has closed itself. */
   readonly onConsentLost: (path: Path, how: 'expired' | 'revoked') => void;
 }
@@ -58,21 +58,21 @@ interface Pair<Path> {
   dueMs: number;
   /** Null until a check succeeds. */
   answeredMs: number | null;
-  mapped: Place | null;
+  mapped: IceAddress | null;
   isNominated: boolean;
 }
 
-export const CONSENT_MS = 30_000;
+export const CONSENT_TIMEOUT_MS = 30_000;
 /**
  * A consent check follows 4 to 6 s after a response. Without a response it is retried sooner than RFC 7675 specifies,
  * as browsers do; with only five attempts, 10% packet loss would end most connections within 12 hours.
  */
-const ASK_MS_MIN = 4_000;
-const ASK_SPREAD_MS = 2_000;
+const CONSENT_INTERVAL_MS_MIN = 4_000;
+const CONSENT_JITTER_MS = 2_000;
 /** Ta: the interval between ordinary (not triggered) checks. */
 const PACE_MS = 20;
-const REPEAT_MS_FIRST = 100;
-const REPEAT_MS_MAX = 1_600;
+const RETRANSMIT_MS_FIRST = 100;
+const RETRANSMIT_MS_MAX = 1_600;
 /** Head start for direct paths, so that a relay does not win because of one lost packet. */
 const RELAY_WAIT_MS = 400;
 const CHECKS_KEPT = 8;
@@ -84,10 +84,10 @@ const rankOf = ({ path }: Pair<IcePath>): number => path.priority - (path.isRela
 
 export class IceAgent<Path extends IcePath> {
   isControlling: boolean;
-  remote: Credentials | null = null;
+  remote: IceCredentials | null = null;
   roundTripMs: number | null = null;
   /** The peer's most recent error or invalid response. */
-  refusal: string | null = null;
+  lastRejection: string | null = null;
   readonly #init: IceInit<Path>;
   readonly #tieBreaker: Uint8Array;
   /** Sorted best first. */
@@ -103,12 +103,12 @@ export class IceAgent<Path extends IcePath> {
     this.#tieBreaker = Uint8Array.from(init.randomBytes(8));
   }
 
-  get local(): Credentials {
+  get local(): IceCredentials {
     return this.#init.local;
   }
 
   /** Starts the connectivity checks. */
-  start(remote: Credentials): void {
+  start(remote: IceCredentials): void {
     this.remote = remote;
     for (const pair of this.#pairs) pair.dueMs = this.#firstDueMs(pair.path);
     this.#schedule();
@@ -120,18 +120,18 @@ export class IceAgent<Path extends IcePath> {
   }
 
   /** Whether the request is authenticated with the local credentials. */
-  isMeant(request: StunMessage): boolean {
+  isAuthenticated(request: StunMessage): boolean {
     return usernameOf(request).startsWith(`${this.local.ufrag}:`) && isAuthentic(request, this.local.password);
   }
 
   /** Handles an authenticated binding request. May be called before `start`. */
-  takeRequest(request: StunMessage, path: Path, atMs: number): void {
-    const respond = (kind: number, attribute: Attribute): void =>
+  handleBindingRequest(request: StunMessage, path: Path, atMs: number): void {
+    const respond = (kind: number, attribute: StunAttribute): void =>
       path.send(encodeStun(METHOD.binding | kind, request.id, [attribute], this.local.password));
-    const rival = request.attributes.get(this.#roleAttribute());
-    if (rival !== undefined) {
+    const peerTieBreaker = request.attributes.get(this.#roleAttribute());
+    if (peerTieBreaker !== undefined) {
       // The larger tie-breaker is the controlling agent (7.3.1.1).
-      const shouldControl = Buffer.compare(this.#tieBreaker, rival) >= 0;
+      const shouldControl = Buffer.compare(this.#tieBreaker, peerTieBreaker) >= 0;
       if (shouldControl === this.isControlling) return respond(CLASS.error, errorAttribute(ROLE_CONFLICT, 'Role Conflict'));
       this.#setRole(shouldControl);
     }
@@ -143,26 +143,26 @@ export class IceAgent<Path extends IcePath> {
     this.#schedule();
   }
 
-  takeResponse(response: StunMessage, path: Path, atMs: number): void {
+  handleBindingResponse(response: StunMessage, path: Path, atMs: number): void {
     const pair = this.#pairs.find((each) => each.path === path);
     const check = pair?.checks.find(({ id }) => id === response.id);
     if (pair === undefined || check === undefined || this.remote === null || this.#isClosed) return;
     const isSigned = isAuthentic(response, this.remote.password);
     if (response.class === CLASS.error) {
       // No error stops the checks, because a peer that has not received the description yet also rejects them.
-      const { code, text } = errorOf(response);
-      this.refusal = text;
-      if (isSigned && code === FORBIDDEN && pair === this.#selected) return this.#lose(pair, 'revoked');
+      const { code, text } = stunErrorOf(response);
+      this.lastRejection = text;
+      if (isSigned && code === FORBIDDEN && pair === this.#selected) return this.#loseConsent(pair, 'revoked');
       if (isSigned && code === ROLE_CONFLICT) this.#setRole(!check.wasControlling);
     } else if (isSigned) {
       this.roundTripMs = Math.max(0, atMs - check.sentMs);
       pair.checks = pair.checks.slice(pair.checks.indexOf(check) + 1);
       pair.answeredMs = atMs;
-      pair.mapped = placeOf(response, ATTRIBUTE.mappedAddress);
+      pair.mapped = stunAddressOf(response, ATTRIBUTE.mappedAddress);
       pair.isNominated ||= check.nominates;
-      if (!this.#wantsNomination(pair)) pair.dueMs = this.#nextAskMs();
+      if (!this.#wantsNomination(pair)) pair.dueMs = this.#nextConsentCheckMs();
       this.#maybeSelect(pair, atMs);
-    } else this.refusal = "a response that is not authenticated with the peer's ice-pwd";
+    } else this.lastRejection = "a response that is not authenticated with the peer's ice-pwd";
     this.#schedule();
   }
 
@@ -178,7 +178,7 @@ export class IceAgent<Path extends IcePath> {
   #setRole(isControlling: boolean): void {
     this.isControlling = isControlling;
     const selected = this.#selected;
-    if (selected !== null) selected.dueMs = Math.min(selected.dueMs, this.#init.clock.nowMs() + REPEAT_MS_FIRST);
+    if (selected !== null) selected.dueMs = Math.min(selected.dueMs, this.#init.clock.nowMs() + RETRANSMIT_MS_FIRST);
   }
 
   #pairOf(path: Path): Pair<Path> {
@@ -190,16 +190,16 @@ export class IceAgent<Path extends IcePath> {
     return pair;
   }
 
-  #givesWay(path: Path): boolean {
+  #isDeferredRelay(path: Path): boolean {
     return path.isRelayed && this.#pairs.some((pair) => !pair.path.isRelayed);
   }
 
   #firstDueMs(path: Path): number {
-    return this.#init.clock.nowMs() + (this.#givesWay(path) ? RELAY_WAIT_MS : 0);
+    return this.#init.clock.nowMs() + (this.#isDeferredRelay(path) ? RELAY_WAIT_MS : 0);
   }
 
-  #nextAskMs(): number {
-    return this.#init.clock.nowMs() + ASK_MS_MIN + (this.#init.randomBytes(1).readUInt8() / 256) * ASK_SPREAD_MS;
+  #nextConsentCheckMs(): number {
+    return this.#init.clock.nowMs() + CONSENT_INTERVAL_MS_MIN + (this.#init.randomBytes(1).readUInt8() / 256) * CONSENT_JITTER_MS;
   }
 
   /**
@@ -207,7 +207,7 @@ export class IceAgent<Path extends IcePath> {
    * other in a tight loop.
    */
   #isTriggered(pair: Pair<Path>): boolean {
-    return pair.checks.length < CHECKS_KEPT && this.#isWanted(pair) && (pair.isNominated || !this.#givesWay(pair.path));
+    return pair.checks.length < CHECKS_KEPT && this.#isWanted(pair) && (pair.isNominated || !this.#isDeferredRelay(pair.path));
   }
 
   /** Once a path is selected, another is checked only if the peer nominates it. */
@@ -234,20 +234,20 @@ export class IceAgent<Path extends IcePath> {
     const id = this.#init.randomBytes(STUN_ID_BYTES).toString('hex');
     // Consent checks also nominate, as they do in browsers.
     const nominates = this.isControlling && pair === this.#selected;
-    const attributes: Attribute[] = [
+    const attributes: StunAttribute[] = [
       [ATTRIBUTE.username, `${this.remote.ufrag}:${this.local.ufrag}`],
       [this.#roleAttribute(), this.#tieBreaker],
-      [ATTRIBUTE.priority, priorityOf(pair.path.isRelayed ? 'relay' : 'prflx')],
+      [ATTRIBUTE.priority, candidatePriority(pair.path.isRelayed ? 'relay' : 'prflx')],
     ];
     if (nominates) attributes.push([ATTRIBUTE.useCandidate, '']);
     const isForConsent = pair.answeredMs !== null && !this.#wantsNomination(pair);
-    pair.dueMs = sentMs + (isForConsent ? REPEAT_MS_MAX : Math.min(REPEAT_MS_MAX, REPEAT_MS_FIRST << pair.checks.length));
+    pair.dueMs = sentMs + (isForConsent ? RETRANSMIT_MS_MAX : Math.min(RETRANSMIT_MS_MAX, RETRANSMIT_MS_FIRST << pair.checks.length));
     pair.checks = [...pair.checks.slice(1 - CHECKS_KEPT), { id, sentMs, wasControlling: this.isControlling, nominates }];
     pair.path.send(encodeStun(METHOD.binding | CLASS.request, id, attributes, this.remote.password));
   }
 
   #expiryMs(): number {
-    return (this.#selected?.answeredMs ?? NEVER) + CONSENT_MS;
+    return (this.#selected?.answeredMs ?? NEVER) + CONSENT_TIMEOUT_MS;
   }
 
   #schedule(): void {
@@ -262,7 +262,7 @@ export class IceAgent<Path extends IcePath> {
   #tick(): void {
     const nowMs = this.#init.clock.nowMs();
     this.#timer = null;
-    if (this.#selected !== null && nowMs >= this.#expiryMs()) return this.#lose(this.#selected, 'expired');
+    if (this.#selected !== null && nowMs >= this.#expiryMs()) return this.#loseConsent(this.#selected, 'expired');
     const due = this.#pairs.filter((pair) => this.#isWanted(pair) && pair.dueMs <= nowMs);
     const next = due.find(({ checks }) => checks.length === 0) ?? due[0];
     if (next !== undefined) this.#check(next);
@@ -270,7 +270,7 @@ export class IceAgent<Path extends IcePath> {
     this.#schedule();
   }
 
-  #lose({ path }: Pair<Path>, how: 'expired' | 'revoked'): void {
+  #loseConsent({ path }: Pair<Path>, how: 'expired' | 'revoked'): void {
     this.close();
     this.#init.onConsentLost(path, how);
   }

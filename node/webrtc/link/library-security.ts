@@ -7,23 +7,23 @@ import { createRequire } from 'node:module';
 import type * as NodeDataChannel from 'node-datachannel';
 import type { TimerEntry } from '../../base/clock.ts';
 import type { NetAddress } from '../../media/udp.ts';
-import { formatCandidate, priorityOf } from './candidate.ts';
+import { candidatePriority, formatCandidate } from './candidate.ts';
 import { usableFingerprints } from './dtls.ts';
-import { setupAgainst } from './parameters.ts';
-import { type Base, type CheckTaker, type Ports, randomText } from './ports.ts';
+import { localDtlsSetup } from './parameters.ts';
+import { type CheckHandler, type IceBase, type LinkSockets, randomText } from './ports.ts';
 import {
-  type Carrier,
-  EARLY_MAX,
+  type DatagramCarrier,
+  dtlsTimeoutFailure,
+  EARLY_DATAGRAMS_MAX,
+  fingerprintMismatch,
   isDtls,
   isMedia,
   isRtcp,
-  type Security,
-  type SecurityInit,
-  timeIsUp,
-  wrongCertificate,
+  type LinkSecurity,
+  type LinkSecurityInit,
 } from './security.ts';
 import { ATTRIBUTE, CLASS, encodeStun, isAuthentic, METHOD } from './stun.ts';
-import type { Channel, LinkInit, LinkParameters } from './types.ts';
+import type { DataChannel, LinkInit, LinkParameters } from './types.ts';
 
 type Library = typeof NodeDataChannel;
 
@@ -50,10 +50,10 @@ export function dataChannelLibrary(): Library | string {
 }
 
 /** Rejects if no socket can be opened, or with the code QUILT_NO_LIBRARY. */
-export async function openLibrarySecurity(init: SecurityInit, ports: Ports, labels: LinkInit['channels']): Promise<Security> {
+export async function openLibrarySecurity(init: LinkSecurityInit, ports: LinkSockets, labels: LinkInit['channels']): Promise<LinkSecurity> {
   const library = dataChannelLibrary();
   if (typeof library === 'string') throw Object.assign(new Error(library), { code: 'QUILT_NO_LIBRARY' });
-  const bridge = await ports.take(LOOPBACK, true);
+  const bridge = await ports.acquire(LOOPBACK, true);
   let connection: NodeDataChannel.PeerConnection | undefined;
   try {
     connection = new library.PeerConnection('link', { iceServers: [], bindAddress: LOOPBACK, disableAutoNegotiation: true });
@@ -62,7 +62,7 @@ export async function openLibrarySecurity(init: SecurityInit, ports: Ports, labe
     return new LibrarySecurity(init, { ports, bridge, connection, track: connection.addTrack(media) }, labels);
   } catch (error) {
     connection?.close();
-    bridge.leave();
+    bridge.close();
     // The library gives no error code, and a socket is the only resource that it has needed so far.
     throw Object.assign(error as Error, { code: 'EMFILE' });
   }
@@ -79,16 +79,16 @@ function succeeds(call: () => void): boolean {
 }
 
 interface Components {
-  readonly ports: Ports;
+  readonly ports: LinkSockets;
   /** The loopback socket that faces the library. */
-  readonly bridge: Base;
+  readonly bridge: IceBase;
   readonly connection: NodeDataChannel.PeerConnection;
   readonly track: NodeDataChannel.Track;
 }
 
-class LibrarySecurity implements Security {
-  readonly fingerprints: Security['fingerprints'];
-  readonly #init: SecurityInit;
+class LibrarySecurity implements LinkSecurity {
+  readonly fingerprints: LinkSecurity['fingerprints'];
+  readonly #init: LinkSecurityInit;
   readonly #components: Components;
   readonly #channels = new Set<NodeDataChannel.DataChannel>();
   /** MID of the application m-line, which the library chooses. */
@@ -97,14 +97,14 @@ class LibrarySecurity implements Security {
   readonly #password = randomText(32);
   readonly #early: Uint8Array[] = [];
   /** The library's address, known once its first check arrives. */
-  #inner: NetAddress | null = null;
-  #carrier: Carrier | null = null;
+  #libraryAddress: NetAddress | null = null;
+  #carrier: DatagramCarrier | null = null;
   #deadline: TimerEntry | null = null;
-  #promised: string | undefined;
-  #hasHeard = false;
+  #expectedFingerprint: string | undefined;
+  #hasReceived = false;
   #state: 'securing' | 'secured' | 'closed' = 'securing';
 
-  constructor(init: SecurityInit, components: Components, labels: LinkInit['channels']) {
+  constructor(init: LinkSecurityInit, components: Components, labels: LinkInit['channels']) {
     const { ports, connection, track } = components;
     this.#init = init;
     this.#components = components;
@@ -117,12 +117,12 @@ class LibrarySecurity implements Security {
     const [, algorithm = '', value = ''] = /a=fingerprint:(\S+) (\S+)/.exec(sdp) ?? [];
     this.fingerprints = [{ algorithm, value }];
     this.#dataMid = /m=application.*?a=mid:(\S+)/s.exec(sdp)?.[1];
-    this.#ufrag = ports.enrol(this.#takeCheck);
+    this.#ufrag = ports.register(this.#onCheck);
     for (const channel of channels) this.#adopt(channel);
     connection.onDataChannel((channel) => this.#adopt(channel));
     // Each library object needs a close listener that references it. Without one it keeps the process alive, and if it
     // were garbage-collected early, the library would write to freed memory.
-    connection.onStateChange((state) => this.#takeState(state));
+    connection.onStateChange((state) => this.#onStateChange(state));
     track.onClosed(() => track.close());
     track.onOpen(() => this.#maybeSecure());
     track.onMessage((packet) => {
@@ -130,15 +130,17 @@ class LibrarySecurity implements Security {
     });
   }
 
-  start(remote: LinkParameters, carrier: Carrier): void {
+  start(remote: LinkParameters, carrier: DatagramCarrier): void {
     const { clock, timeoutMs } = this.#init;
     const { connection } = this.#components;
-    const isClient = setupAgainst(remote) === 'active';
-    const [promised] = usableFingerprints(remote.fingerprints);
+    const isClient = localDtlsSetup(remote) === 'active';
+    const [expected] = usableFingerprints(remote.fingerprints);
     this.#carrier = carrier;
-    this.#deadline = clock.at(clock.nowMs() + timeoutMs, () => carrier.ended(...timeIsUp(timeoutMs, this.#hasHeard, isClient)));
-    this.#promised = promised?.value;
-    const answer = this.#answerOf(isClient, `${promised?.algorithm} ${promised?.value}`, remote.hasChannels ?? true);
+    this.#deadline = clock.at(clock.nowMs() + timeoutMs, () =>
+      carrier.ended(...dtlsTimeoutFailure(timeoutMs, this.#hasReceived, isClient)),
+    );
+    this.#expectedFingerprint = expected?.value;
+    const answer = this.#answerOf(isClient, `${expected?.algorithm} ${expected?.value}`, remote.hasChannels ?? true);
     if (!succeeds(() => connection.setRemoteDescription(answer, 'answer')))
       carrier.ended('dtls-no-fingerprint', 'has an a=fingerprint of the wrong length');
   }
@@ -153,9 +155,9 @@ class LibrarySecurity implements Security {
   }
 
   receive(bytes: Uint8Array, start: number, end: number): void {
-    this.#hasHeard = true;
-    if (this.#inner !== null) this.#components.bridge.send(bytes.subarray(start, end), this.#inner);
-    else if (this.#early.length < EARLY_MAX) this.#early.push(new Uint8Array(bytes.subarray(start, end)));
+    this.#hasReceived = true;
+    if (this.#libraryAddress !== null) this.#components.bridge.send(bytes.subarray(start, end), this.#libraryAddress);
+    else if (this.#early.length < EARLY_DATAGRAMS_MAX) this.#early.push(new Uint8Array(bytes.subarray(start, end)));
   }
 
   close(): boolean {
@@ -170,16 +172,16 @@ class LibrarySecurity implements Security {
 
   free(): void {
     const { ports, bridge } = this.#components;
-    ports.dismiss(this.#ufrag);
-    if (this.#inner !== null) bridge.release(this.#inner);
-    bridge.leave();
+    ports.unregister(this.#ufrag);
+    if (this.#libraryAddress !== null) bridge.release(this.#libraryAddress);
+    bridge.close();
   }
 
-  #takeState(state: string): void {
+  #onStateChange(state: string): void {
     const carrier = this.#carrier;
     if (carrier === null || this.#state === 'closed' || state === 'connecting' || state === 'connected') return;
-    const shown = this.#components.connection.remoteFingerprint().value;
-    if (shown !== '' && shown !== this.#promised) carrier.ended(...wrongCertificate(shown));
+    const presented = this.#components.connection.remoteFingerprint().value;
+    if (presented !== '' && presented !== this.#expectedFingerprint) carrier.ended(...fingerprintMismatch(presented));
     else if (state !== 'failed') carrier.ended('dtls-closed', 'closed the connection (DTLS or SCTP)');
     else if (this.#state === 'secured')
       carrier.ended('sctp-failed', 'did not accept the SCTP association: check that it supports data channels');
@@ -201,22 +203,22 @@ class LibrarySecurity implements Security {
       `a=mid:${MEDIA_MID}`,
       'a=sendrecv',
       `a=rtpmap:${PAYLOAD_TYPE} VP8/90000`,
-      `a=${formatCandidate('host', { host, port, priority: priorityOf('host') })}`,
+      `a=${formatCandidate('host', { host, port, priority: candidatePriority('host') })}`,
     ];
     if (hasChannels && this.#dataMid !== undefined)
       lines.push('m=application 9 UDP/DTLS/SCTP webrtc-datachannel', `a=mid:${this.#dataMid}`, `a=max-message-size:${MESSAGE_BYTES_MAX}`);
     return `${lines.join('\r\n')}\r\n`;
   }
 
-  readonly #takeCheck: CheckTaker = (request, base, sender) => {
+  readonly #onCheck: CheckHandler = (request, base, sender) => {
     const inner = base === this.#components.bridge && isAuthentic(request, this.#password) ? sender() : null;
-    if (inner === null || (this.#inner === null && !base.claim(inner, { receive: this.#carry }))) return;
-    this.#inner ??= inner;
+    if (inner === null || (this.#libraryAddress === null && !base.claim(inner, { receive: this.#forward }))) return;
+    this.#libraryAddress ??= inner;
     base.send(encodeStun(METHOD.binding | CLASS.success, request.id, [[ATTRIBUTE.mappedAddress, inner]], this.#password), inner);
     for (const datagram of this.#early.splice(0)) base.send(datagram, inner);
   };
 
-  readonly #carry = (bytes: Uint8Array, start: number, end: number): void => {
+  readonly #forward = (bytes: Uint8Array, start: number, end: number): void => {
     const first = bytes[start] as number;
     if (isMedia(first) || isDtls(first)) this.#carrier?.send(bytes.subarray(start, end));
   };
@@ -243,7 +245,7 @@ class LibrarySecurity implements Security {
   #adopt(inner: NodeDataChannel.DataChannel): void {
     this.#hold(inner);
     if (this.#state === 'closed' || this.#channels.size > CHANNELS_MAX) return inner.close();
-    const channel: Channel = {
+    const channel: DataChannel = {
       label: inner.getLabel(),
       onMessage: null,
       send: (message) =>
@@ -251,14 +253,14 @@ class LibrarySecurity implements Security {
         inner.bufferedAmount() < MESSAGE_BYTES_MAX &&
         succeeds(() => (typeof message === 'string' ? inner.sendMessage(message) : inner.sendMessageBinary(message))),
     };
-    let isTold = false;
-    const maybeTell = (): boolean => {
-      if (!isTold && this.#maybeSecure()) this.#init.listener.channel(channel);
-      isTold = true;
+    let isAnnounced = false;
+    const announceOnce = (): boolean => {
+      if (!isAnnounced && this.#maybeSecure()) this.#init.listener.channel(channel);
+      isAnnounced = true;
       return this.#state === 'secured';
     };
-    inner.onOpen(maybeTell);
-    inner.onMessage((message) => maybeTell() && channel.onMessage?.(message instanceof ArrayBuffer ? new Uint8Array(message) : message));
-    if (inner.isOpen()) maybeTell();
+    inner.onOpen(announceOnce);
+    inner.onMessage((message) => announceOnce() && channel.onMessage?.(message instanceof ArrayBuffer ? new Uint8Array(message) : message));
+    if (inner.isOpen()) announceOnce();
   }
 }

@@ -3,21 +3,21 @@
 // selected one.
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
-import { formatCandidate, type Place, placeText, priorityOf } from './candidate.ts';
-import { targetFailure } from './gate.ts';
-import { gather } from './gather.ts';
-import { CONSENT_MS, IceAgent } from './ice.ts';
-import { areSame, flawOf, setupAgainst } from './parameters.ts';
-import { type Path, type PathOwner, Paths, type PathsInit } from './paths.ts';
-import { type CheckTaker, randomText } from './ports.ts';
-import { type Carrier, isDtls, isMedia, type Security } from './security.ts';
+import { candidatePriority, formatCandidate, formatIceAddress, type IceAddress } from './candidate.ts';
+import { linkTargetFailure } from './gate.ts';
+import { gatherServerCandidates } from './gather.ts';
+import { CONSENT_TIMEOUT_MS, IceAgent } from './ice.ts';
+import { areSameCredentials, checkLinkParameters, localDtlsSetup } from './parameters.ts';
+import { type LinkPath, type LinkPathOwner, LinkPaths, type LinkPathsInit } from './paths.ts';
+import { type CheckHandler, randomText } from './ports.ts';
+import { type DatagramCarrier, isDtls, isMedia, type LinkSecurity } from './security.ts';
 import { randomBytes } from './small-crypto.ts';
-import { ATTRIBUTE, decodeStun, isResponse, numberOf } from './stun.ts';
-import type { Link, LinkFailure, LinkInit, LinkListener, LinkParameters } from './types.ts';
+import { ATTRIBUTE, decodeStun, isResponse, stunNumberOf } from './stun.ts';
+import type { LinkFailure, LinkInit, LinkListener, LinkParameters, WebrtcLink } from './types.ts';
 
-export interface IceLinkComponents extends Omit<PathsInit, 'isRelayOnly' | 'mile' | 'owner'> {
+export interface IceLinkComponents extends Omit<LinkPathsInit, 'isRelayOnly' | 'impairedLink' | 'owner'> {
   readonly clock: Clock;
-  readonly security: Security;
+  readonly security: LinkSecurity;
   readonly onFreed: (link: IceLink) => void;
 }
 
@@ -26,20 +26,20 @@ const LINGER_MS = 2_000;
 /** If all of the peer's candidates were disallowed, it has this long to send a check from an allowed address. */
 const REFUSED_WAIT_MS = 2_000;
 
-export class IceLink implements Link, PathOwner, Carrier {
+export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
   readonly #init: LinkInit;
   readonly #components: IceLinkComponents;
   readonly #listener: LinkListener;
-  readonly #security: Security;
+  readonly #security: LinkSecurity;
   readonly #name: string;
-  readonly #paths: Paths;
+  readonly #paths: LinkPaths;
   /** The local candidates so far. `#emittedCount` is the number that the listener has received since ICE last started. */
   readonly #candidates: (string | null)[] = [];
-  #toldCount = 0;
+  #emittedCount = 0;
   /** The latest agent, and the agent whose path is in use. */
-  #ice: IceAgent<Path>;
-  #reached: IceAgent<Path> | null = null;
-  #path: Path | null = null;
+  #ice: IceAgent<LinkPath>;
+  #selectedAgent: IceAgent<LinkPath> | null = null;
+  #path: LinkPath | null = null;
   #deadline: TimerEntry | null = null;
   /** The first remote description, which is kept because DTLS is not renegotiated. */
   #remote: LinkParameters | null;
@@ -52,8 +52,18 @@ export class IceLink implements Link, PathOwner, Carrier {
     this.#listener = init.listener;
     this.#security = components.security;
     this.#remote = init.offered;
-    this.#name = ports.enrol(this.#takeCheck);
-    this.#paths = new Paths({ network, ports, routes, gate, sharing, line, mile: init.mile, isRelayOnly: init.isRelayOnly, owner: this });
+    this.#name = ports.register(this.#onCheck);
+    this.#paths = new LinkPaths({
+      network,
+      ports,
+      routes,
+      gate,
+      sharing,
+      line,
+      impairedLink: init.impairedLink,
+      isRelayOnly: init.isRelayOnly,
+      owner: this,
+    });
     this.#ice = this.#createAgent(init.offered === null);
   }
 
@@ -62,26 +72,26 @@ export class IceLink implements Link, PathOwner, Carrier {
     const { offered, isRelayOnly } = this.#init;
     if (!isRelayOnly) {
       const { host, port } = (await this.#paths.socketAt(this.#components.gate.source)).local;
-      this.#candidates.push(formatCandidate('host', { host, port, priority: priorityOf('host') }));
+      this.#candidates.push(formatCandidate('host', { host, port, priority: candidatePriority('host') }));
     }
     if (offered !== null) this.setRemote(offered);
     this.#after(0, () => void this.#gather());
   }
 
   get local(): LinkParameters {
-    return { ...this.#ice.local, fingerprints: this.#security.fingerprints, setup: setupAgainst(this.#remote), isLite: false };
+    return { ...this.#ice.local, fingerprints: this.#security.fingerprints, setup: localDtlsSetup(this.#remote), isLite: false };
   }
 
   get roundTripMs(): number | null {
-    return this.#reached?.roundTripMs ?? null;
+    return this.#selectedAgent?.roundTripMs ?? null;
   }
 
   setRemote(remote: LinkParameters): void {
     const known = this.#ice.remote;
-    if (this.#isClosed || (known !== null && areSame(known, remote))) return;
+    if (this.#isClosed || (known !== null && areSameCredentials(known, remote))) return;
     this.#remote ??= remote;
-    const flaw = flawOf({ ...remote, fingerprints: this.#remote.fingerprints });
-    if (flaw !== null) return void this.#after(0, () => this.#fail(flaw));
+    const problem = checkLinkParameters({ ...remote, fingerprints: this.#remote.fingerprints });
+    if (problem !== null) return void this.#after(0, () => this.#fail(problem));
     if (known !== null) this.restart();
     if (remote.isLite) this.#ice.isControlling = true;
     this.#ice.start(remote);
@@ -99,13 +109,13 @@ export class IceLink implements Link, PathOwner, Carrier {
   restart(): void {
     if (this.#isClosed) return;
     this.#clearDeadline();
-    if (this.#ice !== this.#reached) this.#ice.close();
+    if (this.#ice !== this.#selectedAgent) this.#ice.close();
     this.#ice = this.#createAgent(this.#ice.isControlling);
     this.#components.gate.restart();
     this.#paths.restart(this.#path);
     for (const path of this.#paths.all) this.#ice.add(path);
-    this.#toldCount = 0;
-    this.#after(0, () => this.#tell());
+    this.#emittedCount = 0;
+    this.#after(0, () => this.#emitCandidates());
   }
 
   sendRtp(length: number): void {
@@ -126,10 +136,10 @@ export class IceLink implements Link, PathOwner, Carrier {
     this.#isClosed = true;
     this.#clearDeadline();
     this.#ice.close();
-    this.#reached?.close();
+    this.#selectedAgent?.close();
     gate.close();
-    ports.dismiss(this.#name);
-    if (this.#init.mile?.isCut) this.#path = null;
+    ports.unregister(this.#name);
+    if (this.#init.impairedLink?.isCut) this.#path = null;
     if (this.#security.close()) this.free();
     else this.#deadline = clock.at(clock.nowMs() + LINGER_MS, () => this.free());
   }
@@ -150,60 +160,60 @@ export class IceLink implements Link, PathOwner, Carrier {
   }
 
   ended(cause: string, what: string): void {
-    if (this.#path !== null) this.#fail(targetFailure(cause, `${placeText(this.#path.remote)} ${what}`));
+    if (this.#path !== null) this.#fail(linkTargetFailure(cause, `${formatIceAddress(this.#path.remote)} ${what}`));
   }
 
-  found(path: Path): void {
+  onPathAdded(path: LinkPath): void {
     this.#ice.add(path);
   }
 
-  receive(path: Path, bytes: Uint8Array, start: number, end: number, atMs: number): void {
+  receive(path: LinkPath, bytes: Uint8Array, start: number, end: number, atMs: number): void {
     const first = end > start ? (bytes[start] as number) : 0;
     if (isMedia(first) || isDtls(first)) return this.#security.receive(bytes, start, end, atMs);
     if (this.#isClosed) return;
     const message = decodeStun(bytes.subarray(start, end));
     if (message === null) this.#listener.rejected('malformed');
-    else if (isResponse(message)) for (const agent of this.#agents()) agent.takeResponse(message, path, atMs);
+    else if (isResponse(message)) for (const agent of this.#agents()) agent.handleBindingResponse(message, path, atMs);
   }
 
-  readonly #takeCheck: CheckTaker = (request, base, sender, atMs) => {
+  readonly #onCheck: CheckHandler = (request, base, sender, atMs) => {
     if (this.#isClosed) return;
-    const agent = this.#agents().find((each) => each.isMeant(request));
+    const agent = this.#agents().find((each) => each.isAuthenticated(request));
     const remote = agent === undefined ? null : sender();
-    const path = remote === null ? null : this.#paths.ofCheck(base, remote, numberOf(request, ATTRIBUTE.priority) ?? 0);
-    if (path !== null) agent?.takeRequest(request, path, atMs);
+    const path = remote === null ? null : this.#paths.pathForCheck(base, remote, stunNumberOf(request, ATTRIBUTE.priority) ?? 0);
+    if (path !== null) agent?.handleBindingRequest(request, path, atMs);
   };
 
-  #agents(): IceAgent<Path>[] {
-    return this.#reached === null || this.#reached === this.#ice ? [this.#ice] : [this.#ice, this.#reached];
+  #agents(): IceAgent<LinkPath>[] {
+    return this.#selectedAgent === null || this.#selectedAgent === this.#ice ? [this.#ice] : [this.#ice, this.#selectedAgent];
   }
 
   async #gather(): Promise<void> {
     const { gate } = this.#components;
-    this.#tell();
-    await gather(this.#init, {
+    this.#emitCandidates();
+    await gatherServerCandidates(this.#init, {
       ...this.#components,
       paths: this.#paths,
-      takeCheck: this.#takeCheck,
-      onCandidate: (line) => this.#tell(line),
-      onTrouble: (failure, relay, remote) => {
+      onCheck: this.#onCheck,
+      onCandidate: (line) => this.#emitCandidates(line),
+      onFailure: (failure, relay, remote) => {
         const isInUse = this.#path?.base === relay && (remote === null || remote === this.#path.remote);
         if (isInUse) this.#fail(failure);
         else gate.note(failure);
       },
     });
     if (this.#candidates.length === 0) this.#fail(gate.whyNoRelay());
-    else this.#tell(null);
+    else this.#emitCandidates(null);
   }
 
-  #tell(...more: (string | null)[]): void {
+  #emitCandidates(...more: (string | null)[]): void {
     this.#candidates.push(...more);
-    while (!this.#isClosed && this.#toldCount < this.#candidates.length)
-      this.#listener.candidate(this.#candidates[this.#toldCount++] ?? null);
+    while (!this.#isClosed && this.#emittedCount < this.#candidates.length)
+      this.#listener.candidate(this.#candidates[this.#emittedCount++] ?? null);
   }
 
-  #createAgent(isControlling: boolean): IceAgent<Path> {
-    const agent: IceAgent<Path> = new IceAgent({
+  #createAgent(isControlling: boolean): IceAgent<LinkPath> {
+    const agent: IceAgent<LinkPath> = new IceAgent({
       clock: this.#components.clock,
       randomBytes,
       local: { ufrag: this.#name + randomText(8), password: randomText(32) },
@@ -212,21 +222,23 @@ export class IceLink implements Link, PathOwner, Carrier {
       onConsentLost: ({ remote }, how) => {
         // Without consent, not even a close_notify may be sent.
         this.#path = null;
-        const silence = `has not responded to consent checks for ${CONSENT_MS / 1000} s: it has stopped or dropped this connection, or the network path is down`;
-        this.#fail(targetFailure(`consent-${how}`, `${placeText(remote)} ${how === 'expired' ? silence : 'revoked consent (STUN 403)'}`));
+        const silence = `has not responded to consent checks for ${CONSENT_TIMEOUT_MS / 1000} s: it has stopped or dropped this connection, or the network path is down`;
+        this.#fail(
+          linkTargetFailure(`consent-${how}`, `${formatIceAddress(remote)} ${how === 'expired' ? silence : 'revoked consent (STUN 403)'}`),
+        );
       },
     });
     return agent;
   }
 
-  #select(agent: IceAgent<Path>, path: Path, mapped: Place | null, atMs: number): void {
+  #select(agent: IceAgent<LinkPath>, path: LinkPath, mapped: IceAddress | null, atMs: number): void {
     this.#path = path;
-    if (agent === this.#reached) return;
-    const isFirst = this.#reached === null;
-    this.#reached?.close();
-    this.#reached = agent;
+    if (agent === this.#selectedAgent) return;
+    const isFirst = this.#selectedAgent === null;
+    this.#selectedAgent?.close();
+    this.#selectedAgent = agent;
     this.#clearDeadline();
-    const direct = mapped === null || placeText(mapped) === placeText(path.base.local) ? 'host' : 'srflx';
+    const direct = mapped === null || formatIceAddress(mapped) === formatIceAddress(path.base.local) ? 'host' : 'srflx';
     this.#listener.reached(atMs, path.isRelayed ? 'relay' : direct);
     if (isFirst && !this.#isClosed) this.#security.start(this.#remote as LinkParameters, this);
   }
@@ -243,7 +255,7 @@ export class IceLink implements Link, PathOwner, Carrier {
 
   #giveUp(): void {
     const tried = this.#paths.all.map(({ remote }) => remote);
-    this.#fail(this.#components.gate.whyNoPath(tried, this.#ice.refusal, this.#init.timeoutMs));
+    this.#fail(this.#components.gate.whyNoPath(tried, this.#ice.lastRejection, this.#init.timeoutMs));
   }
 
   #fail(failure: LinkFailure): void {

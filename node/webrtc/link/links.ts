@@ -5,14 +5,14 @@ import { DelayLine } from '../../media/delay-line.ts';
 import { type OpenSsl, openSsl } from '../../media/openssl.ts';
 import { PacketScratch } from '../../media/packet-scratch.ts';
 import { fingerprintOf } from './dtls.ts';
-import { Gate } from './gate.ts';
+import { AddressGate } from './gate.ts';
 import { openLibrarySecurity } from './library-security.ts';
 import { IceLink } from './link.ts';
-import { OwnSecurity } from './own-security.ts';
-import { Ports, Sharing } from './ports.ts';
-import { createRoutes } from './routes.ts';
-import type { Security } from './security.ts';
-import type { LinkInit, Links, LinksInit } from './types.ts';
+import { OpenSslSecurity } from './own-security.ts';
+import { LinkSockets, SocketSharing } from './ports.ts';
+import { createRouteCache } from './routes.ts';
+import type { LinkSecurity } from './security.ts';
+import type { LinkInit, LinksInit, WebrtcLinks } from './types.ts';
 
 /** The largest received packet, which a server may forward, plus the SRTP overhead. */
 const OUT_BYTES = 2_100;
@@ -20,27 +20,27 @@ const OUT_BYTES = 2_100;
 const SHARINGS_MAX = 1_024;
 
 /** `library` is OpenSSL, or the reason it is unavailable. */
-export function createLinks({ clock, network }: LinksInit, library: OpenSsl | string = openSsl()): Links {
+export function createLinks({ clock, network }: LinksInit, library: OpenSsl | string = openSsl()): WebrtcLinks {
   const out = new PacketScratch(OUT_BYTES);
-  const ports = new Ports(network);
+  const ports = new LinkSockets(network);
   const line = new DelayLine(network, clock.nowMs);
-  const routes = createRoutes(clock);
-  const sharings = new Map<string, Sharing>();
+  const routes = createRouteCache(clock);
+  const sharings = new Map<string, SocketSharing>();
   const links = new Set<IceLink>();
   const onFreed = (link: IceLink): void => void links.delete(link);
   const algorithm = 'sha-256';
   const fingerprints = typeof library === 'string' ? [] : [{ algorithm, value: fingerprintOf(library.certificate(), algorithm) }];
   let isClosed = false;
 
-  function securityOf({ listener, timeoutMs, channels }: LinkInit): Security | Promise<Security> {
+  function securityOf({ listener, timeoutMs, channels }: LinkInit): LinkSecurity | Promise<LinkSecurity> {
     const init = { clock, out, listener, timeoutMs };
     return typeof library === 'string' || channels !== null
       ? openLibrarySecurity(init, ports, channels)
-      : new OwnSecurity(init, library, fingerprints);
+      : new OpenSslSecurity(init, library, fingerprints);
   }
 
-  function sharingOf(toward: string): Sharing | null {
-    if (!sharings.has(toward) && sharings.size < SHARINGS_MAX) sharings.set(toward, new Sharing());
+  function sharingOf(toward: string): SocketSharing | null {
+    if (!sharings.has(toward) && sharings.size < SHARINGS_MAX) sharings.set(toward, new SocketSharing());
     return sharings.get(toward) ?? null;
   }
 
@@ -52,7 +52,7 @@ export function createLinks({ clock, network }: LinksInit, library: OpenSsl | st
       const toward = init.toward.replace(/^\[|\]$/g, '');
       const towardAddresses = await routes.addressesOf(toward);
       const source = await routes.sourceToward(towardAddresses[0] as string);
-      const gate = new Gate({ clock, routes, toward, towardAddresses, source, admitTarget: init.admitTarget });
+      const gate = new AddressGate({ clock, routes, toward, towardAddresses, source, admitTarget: init.admitTarget });
       const sharing = init.ports === 'shared' ? sharingOf(toward) : null;
       const link = new IceLink(init, { clock, network, ports, routes, gate, sharing, line, onFreed, security: await securityOf(init) });
       links.add(link);

@@ -5,15 +5,15 @@ import { randomBytes } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import type { Clock } from '../../base/clock.ts';
 import { formatIpv4, formatIpv6 } from '../../media/ip-text.ts';
-import type { Place } from './candidate.ts';
+import type { IceAddress } from './candidate.ts';
 
-export const MDNS_GROUP: Place = { host: '224.0.0.251', port: 5353 };
+export const MDNS_GROUP: IceAddress = { host: '224.0.0.251', port: 5353 };
 const HEADER_BYTES = 12;
 const A = 1;
 const AAAA = 28;
 const INTERNET = 1;
 const TRIES = 3;
-const REPEAT_MS = 1_000;
+const RETRY_MS = 1_000;
 
 function queryOf(id: Buffer, name: string, type: number): Buffer {
   const labels = name.split('.').flatMap((label) => [label.length, ...Buffer.from(label)]);
@@ -21,7 +21,7 @@ function queryOf(id: Buffer, name: string, type: number): Buffer {
 }
 
 /** Skips a name, which ends with an empty label or a pointer. Pointers are not followed. */
-function behindName(bytes: Buffer, start: number): number {
+function skipName(bytes: Buffer, start: number): number {
   for (let at = start; ; ) {
     const length = bytes[at] ?? 0;
     if (length === 0 || length >= 0xc0) return at + (length === 0 ? 1 : 2);
@@ -30,13 +30,13 @@ function behindName(bytes: Buffer, start: number): number {
 }
 
 /** Returns the first address in a response's records. Accepts any input. */
-export function addressIn(bytes: Buffer): string | null {
+export function mdnsAddressIn(bytes: Buffer): string | null {
   if (bytes.length < HEADER_BYTES) return null;
   let at = HEADER_BYTES;
-  for (let questions = bytes.readUInt16BE(4); questions > 0 && at < bytes.length; questions--) at = behindName(bytes, at) + 4;
+  for (let questions = bytes.readUInt16BE(4); questions > 0 && at < bytes.length; questions--) at = skipName(bytes, at) + 4;
   for (;;) {
     // Type, class, TTL and length precede the data.
-    const data = behindName(bytes, at) + 10;
+    const data = skipName(bytes, at) + 10;
     if (data > bytes.length) return null;
     const type = bytes.readUInt16BE(data - 10);
     at = data + bytes.readUInt16BE(data - 2);
@@ -47,14 +47,14 @@ export function addressIn(bytes: Buffer): string | null {
 }
 
 /** Queries only on the interface of `source`, a local IPv4 address. Resolves to null if there is no response. */
-export async function askMdns(name: string, source: string, clock: Clock, signal: AbortSignal): Promise<string | null> {
+export async function queryMdns(name: string, source: string, clock: Clock, signal: AbortSignal): Promise<string | null> {
   const socket = createSocket('udp4');
   const id = randomBytes(2);
   const answered = new AbortController();
   const over = AbortSignal.any([signal, answered.signal]);
   let address: string | null = null;
   socket.on('message', (bytes) => {
-    address ??= addressIn(bytes);
+    address ??= mdnsAddressIn(bytes);
     if (address !== null) answered.abort();
   });
   try {
@@ -62,7 +62,7 @@ export async function askMdns(name: string, source: string, clock: Clock, signal
     socket.setMulticastInterface(source);
     for (let tries = 0; tries < TRIES && !over.aborted; tries++) {
       for (const type of [A, AAAA]) socket.send(queryOf(id, name, type), MDNS_GROUP.port, MDNS_GROUP.host);
-      await clock.until(clock.nowMs() + REPEAT_MS, over);
+      await clock.until(clock.nowMs() + RETRY_MS, over);
     }
     return address;
   } finally {

@@ -3,37 +3,37 @@
 
 import type { OpenSsl } from '../../media/openssl.ts';
 import { SRTP_NOT_AUTHENTIC, SRTP_REPLAYED, SrtpReceiver, SrtpSender } from '../../wire/srtp.ts';
-import { Dtls } from './dtls.ts';
-import { setupAgainst } from './parameters.ts';
-import { type Carrier, EARLY_MAX, isDtls, isRtcp, type Security, type SecurityInit } from './security.ts';
+import { DtlsTransport } from './dtls.ts';
+import { localDtlsSetup } from './parameters.ts';
+import { type DatagramCarrier, EARLY_DATAGRAMS_MAX, isDtls, isRtcp, type LinkSecurity, type LinkSecurityInit } from './security.ts';
 import type { LinkParameters } from './types.ts';
 
-export class OwnSecurity implements Security {
-  readonly fingerprints: Security['fingerprints'];
-  readonly #init: SecurityInit;
+export class OpenSslSecurity implements LinkSecurity {
+  readonly fingerprints: LinkSecurity['fingerprints'];
+  readonly #init: LinkSecurityInit;
   readonly #library: OpenSsl;
   readonly #early: Uint8Array[] = [];
-  #carrier: Carrier | null = null;
-  #dtls: Dtls | null = null;
+  #carrier: DatagramCarrier | null = null;
+  #dtls: DtlsTransport | null = null;
   #sender: SrtpSender | null = null;
   #receiver: SrtpReceiver | null = null;
 
-  constructor(init: SecurityInit, library: OpenSsl, fingerprints: Security['fingerprints']) {
+  constructor(init: LinkSecurityInit, library: OpenSsl, fingerprints: LinkSecurity['fingerprints']) {
     this.#init = init;
     this.#library = library;
     this.fingerprints = fingerprints;
   }
 
-  start(remote: LinkParameters, carrier: Carrier): void {
+  start(remote: LinkParameters, carrier: DatagramCarrier): void {
     const { clock, listener, timeoutMs } = this.#init;
     const library = this.#library;
     this.#carrier = carrier;
-    this.#dtls = new Dtls({
+    this.#dtls = new DtlsTransport({
       clock,
       library,
       carrier,
       timeoutMs,
-      isClient: setupAgainst(remote) === 'active',
+      isClient: localDtlsSetup(remote) === 'active',
       fingerprints: remote.fingerprints,
       onKeys: (ours, theirs) => {
         this.#sender = new SrtpSender(ours, library.cipher);
@@ -42,7 +42,7 @@ export class OwnSecurity implements Security {
       },
     });
     this.#dtls.start();
-    for (const datagram of this.#early.splice(0)) this.#dtls.take(datagram);
+    for (const datagram of this.#early.splice(0)) this.#dtls.receive(datagram);
   }
 
   sendRtp(length: number): void {
@@ -56,7 +56,7 @@ export class OwnSecurity implements Security {
   }
 
   receive(bytes: Uint8Array, start: number, end: number, atMs: number): void {
-    if (isDtls(bytes[start] as number)) return this.#takeDtls(bytes.subarray(start, end));
+    if (isDtls(bytes[start] as number)) return this.#receiveDtls(bytes.subarray(start, end));
     // Media may arrive before the last DTLS flight.
     if (this.#receiver === null) return;
     const { listener } = this.#init;
@@ -78,8 +78,8 @@ export class OwnSecurity implements Security {
     this.#receiver = null;
   }
 
-  #takeDtls(datagram: Uint8Array): void {
-    if (this.#dtls !== null) this.#dtls.take(datagram);
-    else if (this.#early.length < EARLY_MAX) this.#early.push(new Uint8Array(datagram));
+  #receiveDtls(datagram: Uint8Array): void {
+    if (this.#dtls !== null) this.#dtls.receive(datagram);
+    else if (this.#early.length < EARLY_DATAGRAMS_MAX) this.#early.push(new Uint8Array(datagram));
   }
 }

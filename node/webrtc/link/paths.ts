@@ -5,56 +5,56 @@
 
 import { isIP } from 'node:net';
 import type { DelayLine } from '../../media/delay-line.ts';
-import type { Mile } from '../../media/mile.ts';
-import { Way } from '../../media/mile-way.ts';
+import type { ImpairedLink } from '../../media/mile.ts';
+import { ImpairedPath } from '../../media/mile-way.ts';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
 import type { NetAddress } from '../../media/udp.ts';
-import { type Candidate, placeText } from './candidate.ts';
-import { failureOfError, type Gate } from './gate.ts';
+import { formatIceAddress, type IceCandidate } from './candidate.ts';
+import { type AddressGate, linkFailureOfError } from './gate.ts';
 import type { IcePath } from './ice.ts';
-import type { Base, Ports, Receiver, Sharing } from './ports.ts';
-import type { Routes } from './routes.ts';
+import type { DatagramReceiver, IceBase, LinkSockets, SocketSharing } from './ports.ts';
+import type { RouteCache } from './routes.ts';
 
 /** Leaves room for peer-reflexive addresses, which are learned from the peer's checks. */
 const CANDIDATES_MAX = 24;
 const PATHS_MAX = 100;
 
-export interface PathOwner {
-  found(path: Path): void;
-  receive(path: Path, bytes: Uint8Array, start: number, end: number, atMs: number): void;
+export interface LinkPathOwner {
+  onPathAdded(path: LinkPath): void;
+  receive(path: LinkPath, bytes: Uint8Array, start: number, end: number, atMs: number): void;
 }
 
-export interface PathsInit {
+export interface LinkPathsInit {
   readonly network: PacketNetwork;
-  readonly ports: Ports;
-  readonly routes: Routes;
-  readonly gate: Gate;
+  readonly ports: LinkSockets;
+  readonly routes: RouteCache;
+  readonly gate: AddressGate;
   /** Null if the link uses dedicated sockets. */
-  readonly sharing: Sharing | null;
+  readonly sharing: SocketSharing | null;
   readonly isRelayOnly: boolean;
-  readonly owner: PathOwner;
-  readonly mile: Mile | undefined;
+  readonly owner: LinkPathOwner;
+  readonly impairedLink: ImpairedLink | undefined;
   readonly line: DelayLine;
 }
 
-export class Path implements IcePath, Receiver {
-  readonly base: Base;
+export class LinkPath implements IcePath, DatagramReceiver {
+  readonly base: IceBase;
   readonly remote: NetAddress;
   readonly priority: number;
   /** The peer has signaled or used this path since the last restart. */
   isFresh = true;
-  readonly #owner: PathOwner;
+  readonly #owner: LinkPathOwner;
   readonly #line: DelayLine;
-  #mile: Mile | undefined;
-  #up: Way | null = null;
-  #down: Way | null = null;
+  #impairedLink: ImpairedLink | undefined;
+  #up: ImpairedPath | null = null;
+  #down: ImpairedPath | null = null;
 
-  constructor(base: Base, remote: NetAddress, priority: number, { owner, mile, line }: PathsInit) {
+  constructor(base: IceBase, remote: NetAddress, priority: number, { owner, impairedLink, line }: LinkPathsInit) {
     this.base = base;
     this.remote = remote;
     this.priority = priority;
     this.#owner = owner;
-    this.#mile = mile;
+    this.#impairedLink = impairedLink;
     this.#line = line;
   }
 
@@ -63,74 +63,74 @@ export class Path implements IcePath, Receiver {
   }
 
   send(bytes: Uint8Array): void {
-    const mile = this.#mile;
-    if (mile?.isCut) return;
-    if (mile?.up) (this.#up ?? this.#openUp()).carry(mile.up, bytes, 0, bytes.length, this.#line.nowMs());
+    const impairedLink = this.#impairedLink;
+    if (impairedLink?.isCut) return;
+    if (impairedLink?.up) (this.#up ?? this.#openUp()).carry(impairedLink.up, bytes, 0, bytes.length, this.#line.nowMs());
     else this.base.send(bytes, this.remote);
   }
 
   receive(bytes: Uint8Array, start: number, end: number, atMs: number): void {
-    const lane = this.#mile?.down;
-    if (lane) (this.#down ?? this.#openDown()).carry(lane, bytes, start, end, atMs);
+    const direction = this.#impairedLink?.down;
+    if (direction) (this.#down ?? this.#openDown()).carry(direction, bytes, start, end, atMs);
     else this.#owner.receive(this, bytes, start, end, atMs);
   }
 
   /** Packets still on the impaired link are discarded. */
   close(): void {
-    this.#mile = undefined;
+    this.#impairedLink = undefined;
     this.#up?.close();
     this.#down?.close();
   }
 
-  #openUp(): Way {
+  #openUp(): ImpairedPath {
     const { base, remote } = this;
-    this.#up = new Way(this.#line, 'up', base.local.port, (packet, length) => base.send(packet.head(length), remote));
+    this.#up = new ImpairedPath(this.#line, 'up', base.local.port, (packet, length) => base.send(packet.head(length), remote));
     return this.#up;
   }
 
-  #openDown(): Way {
-    this.#down = new Way(this.#line, 'down', 0, ({ bytes }, length, atMs) => this.#owner.receive(this, bytes, 0, length, atMs));
+  #openDown(): ImpairedPath {
+    this.#down = new ImpairedPath(this.#line, 'down', 0, ({ bytes }, length, atMs) => this.#owner.receive(this, bytes, 0, length, atMs));
     return this.#down;
   }
 }
 
-export class Paths {
-  all: readonly Path[] = [];
-  readonly #init: PathsInit;
+export class LinkPaths {
+  all: readonly LinkPath[] = [];
+  readonly #init: LinkPathsInit;
   readonly #isShared: boolean;
-  readonly #sockets = new Map<string, Promise<Base>>();
-  readonly #bases: Base[] = [];
+  readonly #sockets = new Map<string, Promise<IceBase>>();
+  readonly #bases: IceBase[] = [];
   /** The remote candidates and their priorities, kept for relays that are allocated later. */
   readonly #candidates = new Map<NetAddress, number>();
   #isClosed = false;
 
-  constructor(init: PathsInit) {
+  constructor(init: LinkPathsInit) {
     this.#init = init;
     this.#isShared = init.sharing?.isSafe ?? false;
   }
 
   /** Returns the link's socket at a local address. Rejects with a socket error. */
-  socketAt(host: string, isShared = this.#isShared): Promise<Base> {
+  socketAt(host: string, isShared = this.#isShared): Promise<IceBase> {
     const key = `${host} ${isShared}`;
-    const socket = this.#sockets.get(key) ?? this.#init.ports.take(host, isShared).then((base) => this.adopt(base));
+    const socket = this.#sockets.get(key) ?? this.#init.ports.acquire(host, isShared).then((base) => this.adopt(base));
     this.#sockets.set(key, socket);
     return socket;
   }
 
   /** Takes ownership of a base, which is released with the link. */
-  adopt(base: Base): Base {
-    if (this.#isClosed) base.leave();
+  adopt(base: IceBase): IceBase {
+    if (this.#isClosed) base.close();
     else this.#bases.push(base);
     return base;
   }
 
   /** Pairs an adopted relay once it has its address. */
-  pairRelay(relay: Base): void {
+  pairRelay(relay: IceBase): void {
     for (const [remote, priority] of this.#candidates) this.#pair(relay, remote, priority);
   }
 
   /** Adds a candidate that has passed the address gate. Never rejects. */
-  async add(candidate: Candidate): Promise<void> {
+  async add(candidate: IceCandidate): Promise<void> {
     const { network, routes, gate, isRelayOnly } = this.#init;
     const { host, port, priority } = candidate;
     if (this.#isClosed || this.#candidates.size >= CANDIDATES_MAX) return;
@@ -144,19 +144,19 @@ export class Paths {
           this.#pair(await this.socketAt(source, false), remote, priority);
       }
     } catch (error) {
-      gate.note(failureOfError('ice', placeText(candidate), error));
+      gate.note(linkFailureOfError('ice', formatIceAddress(candidate), error));
     }
     for (const base of this.#bases) if (base.isRelay && remote !== null) this.#pair(base, remote, priority);
   }
 
   /** Returns the path on which an authenticated check arrived, or null if responding on it is not allowed. */
-  ofCheck(base: Base, remote: NetAddress, priority: number): Path | null {
+  pathForCheck(base: IceBase, remote: NetAddress, priority: number): LinkPath | null {
     const isAdmitted = this.all.some((path) => path.remote === remote) || this.#init.gate.admits(remote);
     return isAdmitted && this.#bases.includes(base) ? this.#pair(base, remote, priority) : null;
   }
 
   /** Paths survive one restart, because a peer need not repeat its candidates, and may send new ones early. */
-  restart(inUse: Path | null): void {
+  restart(inUse: LinkPath | null): void {
     this.#keep((path) => path.isFresh || path === inUse);
     for (const path of this.all) path.isFresh = false;
     this.#candidates.clear();
@@ -169,10 +169,10 @@ export class Paths {
   close(): void {
     this.#isClosed = true;
     this.#keep(() => false);
-    for (const base of this.#bases) base.leave();
+    for (const base of this.#bases) base.close();
   }
 
-  #keep(isKept: (path: Path) => boolean): void {
+  #keep(isKept: (path: LinkPath) => boolean): void {
     for (const path of this.all.filter((each) => !isKept(each))) {
       const { base, remote } = path;
       path.close();
@@ -182,7 +182,7 @@ export class Paths {
     this.all = this.all.filter(isKept);
   }
 
-  #pair(base: Base, remote: NetAddress, priority: number): Path | null {
+  #pair(base: IceBase, remote: NetAddress, priority: number): LinkPath | null {
     const { owner, sharing } = this.#init;
     const known = this.all.find((path) => path.base === base && path.remote === remote);
     if (known !== undefined) {
@@ -190,11 +190,11 @@ export class Paths {
       return known;
     }
     if (this.#isClosed || this.all.length >= PATHS_MAX || isIP(base.local.host) !== remote.family) return null;
-    const path = new Path(base, remote, priority, this.#init);
+    const path = new LinkPath(base, remote, priority, this.#init);
     if (!base.claim(remote, path)) return null;
     sharing?.note(remote, this);
     this.all = [...this.all, path];
-    owner.found(path);
+    owner.onPathAdded(path);
     return path;
   }
 }

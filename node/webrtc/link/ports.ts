@@ -5,35 +5,35 @@
 
 import type { PacketNetwork, PacketSink, PacketSocket } from '../../media/packet-batch.ts';
 import type { NetAddress } from '../../media/udp.ts';
-import type { Place } from './candidate.ts';
+import type { IceAddress } from './candidate.ts';
 import { randomBytes } from './small-crypto.ts';
 import { decodeStun, METHOD, type StunMessage, usernameOf } from './stun.ts';
 
-export interface Receiver {
+export interface DatagramReceiver {
   /** The bytes are valid only during the callback. An empty range means that the packet was too long. */
   receive(bytes: Uint8Array, start: number, end: number, atMs: number): void;
 }
 
 /** An ICE base: a local address from which packets are sent, either a socket or a relay. */
-export interface Base {
-  readonly local: Place;
+export interface IceBase {
+  readonly local: IceAddress;
   readonly isRelay: boolean;
   /** Returns false if another receiver has claimed the address. */
-  claim(remote: NetAddress, receiver: Receiver): boolean;
+  claim(remote: NetAddress, receiver: DatagramReceiver): boolean;
   release(remote: NetAddress): void;
   send(bytes: Uint8Array, to: NetAddress): void;
   drops(): number;
   /** Must be called once for each acquisition. */
-  leave(): void;
+  close(): void;
 }
 
 /** `sender` interns the address, so it must be called only for an authenticated request. */
-export type CheckTaker = (request: StunMessage, base: Base, sender: () => NetAddress | null, atMs: number) => void;
+export type CheckHandler = (request: StunMessage, base: IceBase, sender: () => NetAddress | null, atMs: number) => void;
 
 /** Length of the prefix shared by all ufrags of one link. */
 const LINK_NAME_LENGTH = 8;
 /** More links per socket give larger batches, but fill the socket's buffer sooner. */
-const LINKS_A_SOCKET = 512;
+const LINKS_PER_SOCKET = 512;
 /** Number of concurrent links with distinct peer addresses required before sockets are shared. */
 export const LINKS_TO_PROVE = 8;
 /**
@@ -44,16 +44,16 @@ const ADDRESSES_TO_PROVE_AGAIN = 256;
 
 export const randomText = (length: number): string => randomBytes(length / 2).toString('hex');
 
-export const isCheck = (bytes: Uint8Array, start: number): boolean => bytes[start] === 0 && bytes[start + 1] === METHOD.binding;
+export const isBindingRequest = (bytes: Uint8Array, start: number): boolean => bytes[start] === 0 && bytes[start + 1] === METHOD.binding;
 
 /**
  * Decides whether links to one server may share sockets. The local candidate is signaled before the server's is known,
  * and a single-port server may assign an address to the last link that uses it, so sharing starts only with evidence.
  */
-export class Sharing {
+export class SocketSharing {
   readonly #owners = new Map<NetAddress, object>();
   #isSafe = false;
-  #addressesOwed = 0;
+  #addressesToProve = 0;
 
   get isSafe(): boolean {
     return this.#isSafe;
@@ -63,10 +63,10 @@ export class Sharing {
     const owner = this.#owners.get(remote);
     if (owner === undefined) {
       this.#owners.set(remote, link);
-      this.#isSafe ||= --this.#addressesOwed <= 0 && new Set(this.#owners.values()).size >= LINKS_TO_PROVE;
+      this.#isSafe ||= --this.#addressesToProve <= 0 && new Set(this.#owners.values()).size >= LINKS_TO_PROVE;
     } else if (owner !== link) {
       this.#isSafe = false;
-      this.#addressesOwed = ADDRESSES_TO_PROVE_AGAIN;
+      this.#addressesToProve = ADDRESSES_TO_PROVE_AGAIN;
     }
   }
 
@@ -75,22 +75,22 @@ export class Sharing {
   }
 }
 
-class Port implements Base {
+class SocketBase implements IceBase {
   readonly isRelay = false;
-  readonly receivers = new Map<number, Receiver>();
-  readonly local: Place;
-  readonly send: Base['send'];
-  readonly drops: Base['drops'];
-  readonly leave: Base['leave'];
+  readonly receivers = new Map<number, DatagramReceiver>();
+  readonly local: IceAddress;
+  readonly send: IceBase['send'];
+  readonly drops: IceBase['drops'];
+  readonly close: IceBase['close'];
 
   constructor(socket: PacketSocket, leave: () => void) {
     this.local = socket.local;
     this.send = socket.send;
     this.drops = socket.drops;
-    this.leave = leave;
+    this.close = leave;
   }
 
-  claim({ index }: NetAddress, receiver: Receiver): boolean {
+  claim({ index }: NetAddress, receiver: DatagramReceiver): boolean {
     if (this.receivers.has(index)) return false;
     this.receivers.set(index, receiver);
     return true;
@@ -101,19 +101,19 @@ class Port implements Base {
   }
 }
 
-interface Tenancy {
+interface SocketUse {
   readonly host: string;
-  readonly port: Promise<Port>;
+  readonly port: Promise<SocketBase>;
   users: number;
 }
 
-export class Ports implements PacketSink {
+export class LinkSockets implements PacketSink {
   /** Pending STUN and TURN transactions by ID, because many links on one socket may query the same server. */
-  readonly askers = new Map<string, (response: StunMessage) => void>();
+  readonly transactions = new Map<string, (response: StunMessage) => void>();
   readonly #network: PacketNetwork;
-  readonly #checkTakers = new Map<string, CheckTaker>();
-  readonly #byTag = new Map<number, Port>();
-  readonly #shared = new Set<Tenancy>();
+  readonly #checkHandlers = new Map<string, CheckHandler>();
+  readonly #byTag = new Map<number, SocketBase>();
+  readonly #shared = new Set<SocketUse>();
   #tags = 0;
 
   constructor(network: PacketNetwork) {
@@ -122,24 +122,24 @@ export class Ports implements PacketSink {
   }
 
   /** Registers a handler and returns a ufrag prefix. Checks for ufrags with that prefix go to the handler. */
-  enrol(taker: CheckTaker): string {
+  register(handler: CheckHandler): string {
     const name = randomText(LINK_NAME_LENGTH);
-    if (this.#checkTakers.has(name)) return this.enrol(taker);
-    this.#checkTakers.set(name, taker);
+    if (this.#checkHandlers.has(name)) return this.register(handler);
+    this.#checkHandlers.set(name, handler);
     return name;
   }
 
-  dismiss(name: string): void {
-    this.#checkTakers.delete(name);
+  unregister(name: string): void {
+    this.#checkHandlers.delete(name);
   }
 
   /** Acquires a socket at a local address. Rejects with a socket error. */
-  take(host: string, isShared: boolean): Promise<Base> {
-    const roomy = isShared ? this.#shared.values().find((each) => each.host === host && each.users < LINKS_A_SOCKET) : undefined;
-    const tenancy = roomy ?? this.#open(host);
-    if (isShared) this.#shared.add(tenancy);
-    tenancy.users++;
-    return tenancy.port;
+  acquire(host: string, isShared: boolean): Promise<IceBase> {
+    const available = isShared ? this.#shared.values().find((each) => each.host === host && each.users < LINKS_PER_SOCKET) : undefined;
+    const use = available ?? this.#open(host);
+    if (isShared) this.#shared.add(use);
+    use.users++;
+    return use.port;
   }
 
   packet(socketTag: number, offset: number, length: number, from: number, atMs: number): void {
@@ -147,33 +147,33 @@ export class Ports implements PacketSink {
     if (port === undefined) return;
     const bytes = this.#network.received;
     const end = offset + Math.max(0, length);
-    if ((bytes[offset] as number) < 2 && this.#maybeTakeStun(port, offset, end, atMs)) return;
+    if ((bytes[offset] as number) < 2 && this.#tryHandleStun(port, offset, end, atMs)) return;
     port.receivers.get(from)?.receive(bytes, offset, end, atMs);
   }
 
   /** Links queue no tagged packets. The network counts the send failures. */
   unsent(): void {}
 
-  #maybeTakeStun(port: Port, start: number, end: number, atMs: number): boolean {
+  #tryHandleStun(port: SocketBase, start: number, end: number, atMs: number): boolean {
     const bytes = this.#network.received;
-    const isRequest = isCheck(bytes, start);
-    const message = isRequest || this.askers.size > 0 ? decodeStun(bytes.subarray(start, end)) : null;
+    const isRequest = isBindingRequest(bytes, start);
+    const message = isRequest || this.transactions.size > 0 ? decodeStun(bytes.subarray(start, end)) : null;
     if (message === null) return false;
     if (isRequest) {
-      this.#checkTakers.get(usernameOf(message).slice(0, LINK_NAME_LENGTH))?.(message, port, () => this.#network.senderAt(start), atMs);
+      this.#checkHandlers.get(usernameOf(message).slice(0, LINK_NAME_LENGTH))?.(message, port, () => this.#network.senderAt(start), atMs);
       return true;
     }
-    const asker = this.askers.get(message.id);
-    asker?.(message);
-    return asker !== undefined;
+    const onResponse = this.transactions.get(message.id);
+    onResponse?.(message);
+    return onResponse !== undefined;
   }
 
-  #open(host: string): Tenancy {
+  #open(host: string): SocketUse {
     const tag = this.#tags++;
-    const opened = (socket: PacketSocket): Port => {
-      const port = new Port(socket, () => {
-        if (--tenancy.users > 0) return;
-        this.#shared.delete(tenancy);
+    const opened = (socket: PacketSocket): SocketBase => {
+      const port = new SocketBase(socket, () => {
+        if (--use.users > 0) return;
+        this.#shared.delete(use);
         this.#byTag.delete(tag);
         socket.close();
       });
@@ -181,12 +181,12 @@ export class Ports implements PacketSink {
       return port;
     };
     const refused = (error: unknown): never => {
-      this.#shared.delete(tenancy);
+      this.#shared.delete(use);
       // The address table is full. Without a code, the error would count against the target.
       throw error instanceof RangeError ? Object.assign(error, { code: 'ENOBUFS' }) : error;
     };
-    const socket = this.#network.openPackets({ host, port: 0, tag, sendsTrains: true });
-    const tenancy: Tenancy = { host, users: 0, port: socket.then(opened, refused) };
-    return tenancy;
+    const socket = this.#network.openPackets({ host, port: 0, tag, usesGso: true });
+    const use: SocketUse = { host, users: 0, port: socket.then(opened, refused) };
+    return use;
   }
 }

@@ -5,7 +5,7 @@
 import { timingSafeEqual } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { formatIpv4, formatIpv6, parseIpv4, parseIpv6 } from '../../media/ip-text.ts';
-import type { Place } from './candidate.ts';
+import type { IceAddress } from './candidate.ts';
 import { hmac } from './small-crypto.ts';
 
 export const METHOD = { binding: 1, allocate: 3, refresh: 4, data: 7, channelBind: 9 } as const;
@@ -41,7 +41,7 @@ const INTEGRITY_BYTES = 4 + DIGEST_BYTES;
 const FINGERPRINT_BYTES = 8;
 
 /** A number is encoded in 32 bits, and an address in XOR form. */
-export type Attribute = readonly [type: number, value: Uint8Array | string | number | Place];
+export type StunAttribute = readonly [type: number, value: Uint8Array | string | number | IceAddress];
 export type StunKey = string | Uint8Array;
 
 export interface StunMessage {
@@ -58,7 +58,7 @@ export interface StunMessage {
 export const padded = (length: number): number => (length + 3) & ~3;
 
 /** Adds MESSAGE-INTEGRITY if there is a key, and always FINGERPRINT. `type` combines a method and a class. */
-export function encodeStun(type: number, id: string, attributes: readonly Attribute[], key: StunKey | null): Buffer {
+export function encodeStun(type: number, id: string, attributes: readonly StunAttribute[], key: StunKey | null): Buffer {
   const header = Buffer.allocUnsafe(STUN_HEADER_BYTES).fill(0);
   header.writeUInt16BE(type, 0);
   header.writeUInt32BE(COOKIE, 4);
@@ -87,7 +87,7 @@ function wordsOf(words: readonly number[]): Buffer {
   return bytes;
 }
 
-function bytesOf(value: Attribute[1], header: Buffer): Uint8Array {
+function bytesOf(value: StunAttribute[1], header: Buffer): Uint8Array {
   if (value instanceof Uint8Array) return value;
   if (typeof value === 'string') return Buffer.from(value);
   if (typeof value === 'number') return wordsOf([value]);
@@ -132,12 +132,12 @@ export const isResponse = (message: StunMessage): boolean => message.class >= CL
 
 export const usernameOf = (message: StunMessage): string => message.attributes.get(ATTRIBUTE.username)?.toString() ?? '';
 
-export function numberOf(message: StunMessage, name: number): number | null {
+export function stunNumberOf(message: StunMessage, name: number): number | null {
   const value = message.attributes.get(name);
   return value?.length === 4 ? value.readUInt32BE(0) : null;
 }
 
-export function placeOf({ attributes, bytes }: StunMessage, name: number): Place | null {
+export function stunAddressOf({ attributes, bytes }: StunMessage, name: number): IceAddress | null {
   const value = attributes.get(name);
   if (value === undefined || !((value[1] === 1 && value.length === 8) || (value[1] === 2 && value.length === 20))) return null;
   const word = (at: number): number => value.readInt32BE(at) ^ bytes.readInt32BE(at);
@@ -145,13 +145,13 @@ export function placeOf({ attributes, bytes }: StunMessage, name: number): Place
   return { host, port: value.readUInt16BE(2) ^ (COOKIE >> 16) };
 }
 
-export const errorAttribute = (code: number, reason: string): Attribute => [
+export const errorAttribute = (code: number, reason: string): StunAttribute => [
   ATTRIBUTE.errorCode,
   Buffer.concat([Uint8Array.of(0, 0, Math.floor(code / 100), code % 100), Buffer.from(reason)]),
 ];
 
 /** `code` is 0 if absent. `text` has the code and the reason, sanitized for display. */
-export function errorOf(message: StunMessage): { readonly code: number; readonly text: string } {
+export function stunErrorOf(message: StunMessage): { readonly code: number; readonly text: string } {
   const value = message.attributes.get(ATTRIBUTE.errorCode) ?? Buffer.alloc(0);
   const code = ((value[2] ?? 0) & 7) * 100 + (value[3] ?? 0);
   return { code, text: `${code} ${value.toString('latin1', 4, 84).replace(/[^ -~]/g, '')}`.trim() };

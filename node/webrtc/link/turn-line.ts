@@ -8,18 +8,18 @@ import type { Clock } from '../../base/clock.ts';
 import type { NetAddress } from '../../media/udp.ts';
 import { read16 } from '../../wire/big-endian.ts';
 import type { AdmittedServer } from './gate.ts';
-import type { Base, Receiver } from './ports.ts';
+import type { DatagramReceiver, IceBase } from './ports.ts';
 import { padded, STUN_HEADER_BYTES } from './stun.ts';
 
-export interface Line {
+export interface TurnTransport {
   /** Copies the message, whose length must be a multiple of four. */
   send(message: Uint8Array): void;
   drops(): number;
   close(): void;
 }
 
-export interface LineUser extends Receiver {
-  broken(error: Error): void;
+export interface TurnTransportUser extends DatagramReceiver {
+  onError(error: Error): void;
 }
 
 export const CHANNEL_HEADER_BYTES = 4;
@@ -33,20 +33,24 @@ let secureContext: SecureContext | undefined;
 
 export const isChannelData = (bytes: Uint8Array, start: number): boolean => (bytes[start] as number) >> 6 === 1;
 
-export function datagramLine(socket: Base, server: NetAddress, user: LineUser): Line {
+export function createUdpTurnTransport(socket: IceBase, server: NetAddress, user: TurnTransportUser): TurnTransport {
   socket.claim(server, user);
-  return { send: (message) => socket.send(message, server), drops: () => socket.drops(), close: () => socket.leave() };
+  return { send: (message) => socket.send(message, server), drops: () => socket.drops(), close: () => socket.close() };
 }
 
-export function streamLine({ host, address, port, transport }: AdmittedServer, clock: Clock, user: LineUser): Line {
+export function createStreamTurnTransport(
+  { host, address, port, transport }: AdmittedServer,
+  clock: Clock,
+  user: TurnTransportUser,
+): TurnTransport {
   if (transport === 'tls') secureContext ??= createSecureContext();
   const servername = isIP(host) === 0 ? host : undefined;
   const socket =
     transport === 'tls' ? connectSecurely({ host: address, port, servername, secureContext }) : connect({ host: address, port });
   let rest: Buffer | null = null;
   socket.setNoDelay(true);
-  socket.on('error', (error) => user.broken(error));
-  socket.on('end', () => user.broken(Object.assign(new Error('closed by the server'), { code: 'ECONNRESET' })));
+  socket.on('error', (error) => user.onError(error));
+  socket.on('end', () => user.onError(Object.assign(new Error('closed by the server'), { code: 'ECONNRESET' })));
   socket.on('data', (chunk: Buffer) => {
     const bytes = rest === null ? chunk : Buffer.concat([rest, chunk]);
     const atMs = clock.nowMs();

@@ -9,41 +9,41 @@ import type { PacketNetwork } from '../../media/packet-batch.ts';
 import { PacketScratch } from '../../media/packet-scratch.ts';
 import type { NetAddress } from '../../media/udp.ts';
 import { read16 } from '../../wire/big-endian.ts';
-import { type Asking, ask, transactionId } from './ask.ts';
-import { type Place, placeText } from './candidate.ts';
-import { type AdmittedServer, failureOfError, targetFailure } from './gate.ts';
-import { type Base, type CheckTaker, isCheck, type Receiver } from './ports.ts';
+import { type StunTransactionContext, sendStunRequest, transactionId } from './ask.ts';
+import { formatIceAddress, type IceAddress } from './candidate.ts';
+import { type AdmittedServer, linkFailureOfError, linkTargetFailure } from './gate.ts';
+import { type CheckHandler, type DatagramReceiver, type IceBase, isBindingRequest } from './ports.ts';
 import {
   ATTRIBUTE,
-  type Attribute,
   CLASS,
   decodeStun,
   encodeStun,
-  errorOf,
   isResponse,
   METHOD,
-  numberOf,
   padded,
-  placeOf,
+  type StunAttribute,
   type StunMessage,
+  stunAddressOf,
+  stunErrorOf,
+  stunNumberOf,
 } from './stun.ts';
-import { CHANNEL_HEADER_BYTES, isChannelData, type Line, type LineUser } from './turn-line.ts';
+import { CHANNEL_HEADER_BYTES, isChannelData, type TurnTransport, type TurnTransportUser } from './turn-line.ts';
 import type { LinkFailure } from './types.ts';
 
-export interface RelayInit extends Pick<Asking, 'clock' | 'askers'> {
+export interface TurnRelayInit extends Pick<StunTransactionContext, 'clock' | 'transactions'> {
   readonly network: PacketNetwork;
   readonly server: AdmittedServer;
-  readonly openLine: (user: LineUser) => Line;
-  readonly takeCheck: CheckTaker;
+  readonly openTransport: (user: TurnTransportUser) => TurnTransport;
+  readonly onCheck: CheckHandler;
   /** Reports that `remote` can no longer be reached, or that no peer can if it is null. */
-  readonly onTrouble: (failure: LinkFailure, relay: Base, remote: NetAddress | null) => void;
+  readonly onFailure: (failure: LinkFailure, relay: IceBase, remote: NetAddress | null) => void;
 }
 
-interface Peer {
+interface RelayPeer {
   readonly remote: NetAddress;
   readonly channel: number;
   /** Null once released. The channel number stays bound to the address, because the server remembers it. */
-  receiver: Receiver | null;
+  receiver: DatagramReceiver | null;
 }
 
 const CHANNEL_FIRST = 0x4000;
@@ -58,7 +58,7 @@ const IPV6 = 2 << 24;
 const UNAUTHENTICATED = 401;
 const ALLOCATION_MISMATCH = 437;
 const STALE_NONCE = 438;
-const ADVICE: Readonly<Record<number, string>> = {
+const HINTS: Readonly<Record<number, string>> = {
   401: ': check username and credential, which may have expired',
   403: ': the server denies that address or this user',
   486: ': this user has reached the allocation quota',
@@ -67,41 +67,41 @@ const ADVICE: Readonly<Record<number, string>> = {
 
 const scratch = new PacketScratch(2_200);
 
-export class Relay implements Base, LineUser {
+export class TurnRelay implements IceBase, TurnTransportUser {
   readonly isRelay = true;
   /** The relayed address, known after allocation. */
-  local: Place = { host: '', port: 0 };
-  readonly #init: RelayInit;
-  readonly #line: Line;
-  readonly #leaving = new AbortController();
+  local: IceAddress = { host: '', port: 0 };
+  readonly #init: TurnRelayInit;
+  readonly #transport: TurnTransport;
+  readonly #closing = new AbortController();
   /** Indexed by channel. */
-  readonly #peers: Peer[] = [];
+  readonly #peers: RelayPeer[] = [];
   #key: Uint8Array | null = null;
-  #identity: readonly Attribute[] = [];
+  #identity: readonly StunAttribute[] = [];
   #timer: TimerEntry | null = null;
 
-  constructor(init: RelayInit) {
+  constructor(init: TurnRelayInit) {
     this.#init = init;
-    this.#line = init.openLine(this);
-    setMaxListeners(0, this.#leaving.signal);
+    this.#transport = init.openTransport(this);
+    setMaxListeners(0, this.#closing.signal);
   }
 
   /** 'mismatch' means that the server still has an allocation for an earlier user of this port, so another port should be tried. */
   async allocate(isIpv6: boolean, timeoutMs: number): Promise<'allocated' | 'mismatch' | 'failed'> {
-    const attributes: Attribute[] = [[ATTRIBUTE.requestedTransport, UDP]];
+    const attributes: StunAttribute[] = [[ATTRIBUTE.requestedTransport, UDP]];
     if (isIpv6) attributes.push([ATTRIBUTE.requestedFamily, IPV6]);
-    const response = await this.#ask(METHOD.allocate, attributes, timeoutMs);
-    const relayed = response?.class === CLASS.success ? placeOf(response, ATTRIBUTE.relayedAddress) : null;
+    const response = await this.#request(METHOD.allocate, attributes, timeoutMs);
+    const relayed = response?.class === CLASS.success ? stunAddressOf(response, ATTRIBUTE.relayedAddress) : null;
     if (response === null || relayed === null) {
       this.#fail(this.#failureOf(response === null ? 'turn-no-answer' : 'turn-refused', 'an allocation', response));
-      return response !== null && errorOf(response).code === ALLOCATION_MISMATCH ? 'mismatch' : 'failed';
+      return response !== null && stunErrorOf(response).code === ALLOCATION_MISMATCH ? 'mismatch' : 'failed';
     }
     this.local = relayed;
-    this.#planRefresh(response);
+    this.#scheduleRefresh(response);
     return 'allocated';
   }
 
-  claim(remote: NetAddress, receiver: Receiver): boolean {
+  claim(remote: NetAddress, receiver: DatagramReceiver): boolean {
     const peer = this.#peerAt(remote) ?? { remote, channel: CHANNEL_FIRST + this.#peers.length, receiver };
     if (peer.channel >= CHANNEL_FIRST + CHANNELS_MAX) return false;
     peer.receiver = receiver;
@@ -118,62 +118,62 @@ export class Relay implements Base, LineUser {
 
   send(bytes: Uint8Array, to: NetAddress): void {
     const peer = this.#peerAt(to);
-    if (peer === undefined || this.#isLeft) return;
+    if (peer === undefined || this.#isClosed) return;
     const end = CHANNEL_HEADER_BYTES + bytes.length;
     scratch.view.setUint16(0, peer.channel);
     scratch.view.setUint16(2, bytes.length);
     scratch.bytes.set(bytes, CHANNEL_HEADER_BYTES);
     scratch.view.setInt32(end, 0);
-    this.#line.send(scratch.head(padded(end)));
+    this.#transport.send(scratch.head(padded(end)));
   }
 
   drops(): number {
-    return this.#line.drops();
+    return this.#transport.drops();
   }
 
-  leave(): void {
-    if (this.#isLeft) return;
-    this.#leaving.abort();
+  close(): void {
+    if (this.#isClosed) return;
+    this.#closing.abort();
     if (this.#timer !== null) this.#init.clock.cancel(this.#timer);
-    this.#line.send(encodeStun(METHOD.refresh, transactionId(), [[ATTRIBUTE.lifetime, 0], ...this.#identity], this.#key));
-    this.#line.close();
+    this.#transport.send(encodeStun(METHOD.refresh, transactionId(), [[ATTRIBUTE.lifetime, 0], ...this.#identity], this.#key));
+    this.#transport.close();
   }
 
-  broken(error: Error): void {
-    this.#fail(failureOfError('turn', this.#init.server.url, error));
+  onError(error: Error): void {
+    this.#fail(linkFailureOfError('turn', this.#init.server.url, error));
   }
 
   receive(bytes: Uint8Array, start: number, end: number, atMs: number): void {
     const data = start + CHANNEL_HEADER_BYTES;
-    if (data > end || this.#isLeft) return;
-    if (!isChannelData(bytes, start)) return this.#takeMessage(decodeStun(bytes.subarray(start, end)), atMs);
+    if (data > end || this.#isClosed) return;
+    if (!isChannelData(bytes, start)) return this.#onMessage(decodeStun(bytes.subarray(start, end)), atMs);
     const peer = this.#peers[read16(bytes, start) - CHANNEL_FIRST];
     const dataEnd = data + read16(bytes, start + 2);
     if (peer === undefined || dataEnd > end) return;
-    if (isCheck(bytes, data)) this.#takeCheck(bytes.subarray(data, dataEnd), peer.remote, atMs);
+    if (isBindingRequest(bytes, data)) this.#onCheck(bytes.subarray(data, dataEnd), peer.remote, atMs);
     else peer.receiver?.receive(bytes, data, dataEnd, atMs);
   }
 
-  get #isLeft(): boolean {
-    return this.#leaving.signal.aborted;
+  get #isClosed(): boolean {
+    return this.#closing.signal.aborted;
   }
 
-  #peerAt({ host, port }: Place): Peer | undefined {
+  #peerAt({ host, port }: IceAddress): RelayPeer | undefined {
     for (const peer of this.#peers) if (peer.remote.port === port && peer.remote.host === host) return peer;
     return undefined;
   }
 
-  #takeMessage(message: StunMessage | null, atMs: number): void {
+  #onMessage(message: StunMessage | null, atMs: number): void {
     if (message === null) return;
-    if (isResponse(message)) return this.#init.askers.get(message.id)?.(message);
-    const from = placeOf(message, ATTRIBUTE.peerAddress);
+    if (isResponse(message)) return this.#init.transactions.get(message.id)?.(message);
+    const from = stunAddressOf(message, ATTRIBUTE.peerAddress);
     const data = message.attributes.get(ATTRIBUTE.data);
     if (message.method !== METHOD.data || from === null || data === undefined) return;
-    if (isCheck(data, 0)) this.#takeCheck(data, from, atMs);
+    if (isBindingRequest(data, 0)) this.#onCheck(data, from, atMs);
     else this.#peerAt(from)?.receiver?.receive(data, 0, data.length, atMs);
   }
 
-  #takeCheck(datagram: Uint8Array, { host, port }: Place, atMs: number): void {
+  #onCheck(datagram: Uint8Array, { host, port }: IceAddress, atMs: number): void {
     const request = decodeStun(datagram);
     const sender = (): NetAddress | null => {
       try {
@@ -182,28 +182,28 @@ export class Relay implements Base, LineUser {
         return null;
       }
     };
-    if (request !== null) this.#init.takeCheck(request, this, sender, atMs);
+    if (request !== null) this.#init.onCheck(request, this, sender, atMs);
   }
 
   /**
    * Sends a request, and retries after an authentication challenge or a stale nonce. Resolves to null without a
    * response or once closed.
    */
-  async #ask(method: number, attributes: readonly Attribute[], timeoutMs = REFRESH_TIMEOUT_MS): Promise<StunMessage | null> {
-    const { clock, askers, server } = this.#init;
+  async #request(method: number, attributes: readonly StunAttribute[], timeoutMs = REFRESH_TIMEOUT_MS): Promise<StunMessage | null> {
+    const { clock, transactions, server } = this.#init;
     const { username = '', credential = '' } = server;
-    const asking = {
+    const context = {
       clock,
-      askers,
+      transactions,
       timeoutMs,
-      signal: this.#leaving.signal,
+      signal: this.#closing.signal,
       isReliable: server.transport !== 'udp',
-      send: this.#line.send,
+      send: this.#transport.send,
     };
     for (let tries = 1; ; tries++) {
-      const response = await ask(asking, method, [...attributes, ...this.#identity], this.#key);
-      if (response === null || this.#isLeft) return null;
-      const { code } = errorOf(response);
+      const response = await sendStunRequest(context, method, [...attributes, ...this.#identity], this.#key);
+      if (response === null || this.#isClosed) return null;
+      const { code } = stunErrorOf(response);
       const realm = response.attributes.get(ATTRIBUTE.realm);
       const nonce = response.attributes.get(ATTRIBUTE.nonce);
       const isChallenge = code === STALE_NONCE || (code === UNAUTHENTICATED && this.#key === null);
@@ -217,38 +217,38 @@ export class Relay implements Base, LineUser {
     }
   }
 
-  async #bind({ remote, channel }: Peer): Promise<void> {
-    const response = await this.#ask(METHOD.channelBind, [
+  async #bind({ remote, channel }: RelayPeer): Promise<void> {
+    const response = await this.#request(METHOD.channelBind, [
       [ATTRIBUTE.channelNumber, channel << 16],
       [ATTRIBUTE.peerAddress, remote],
     ]);
-    if (response?.class === CLASS.success || this.#isLeft) return;
+    if (response?.class === CLASS.success || this.#isClosed) return;
     const cause = response === null ? 'turn-no-answer' : 'turn-peer-refused';
-    this.#init.onTrouble(this.#failureOf(cause, `a channel to ${placeText(remote)}`, response), this, remote);
+    this.#init.onFailure(this.#failureOf(cause, `a channel to ${formatIceAddress(remote)}`, response), this, remote);
   }
 
-  #planRefresh(granted: StunMessage): void {
+  #scheduleRefresh(granted: StunMessage): void {
     const { clock } = this.#init;
-    const halfMs = (numberOf(granted, ATTRIBUTE.lifetime) ?? LIFETIME_S) * 500;
+    const halfMs = (stunNumberOf(granted, ATTRIBUTE.lifetime) ?? LIFETIME_S) * 500;
     this.#timer = clock.at(clock.nowMs() + Math.max(REFRESH_MS_MIN, Math.min(REFRESH_MS_MAX, halfMs)), () => void this.#refresh());
   }
 
   async #refresh(): Promise<void> {
-    const response = await this.#ask(METHOD.refresh, [[ATTRIBUTE.lifetime, LIFETIME_S]]);
+    const response = await this.#request(METHOD.refresh, [[ATTRIBUTE.lifetime, LIFETIME_S]]);
     if (response?.class !== CLASS.success) return this.#fail(this.#failureOf('turn-lost', 'an allocation refresh', response));
-    this.#planRefresh(response);
+    this.#scheduleRefresh(response);
     for (const peer of this.#peers) if (peer.receiver !== null) void this.#bind(peer);
   }
 
-  #failureOf(cause: string, wish: string, response: StunMessage | null): LinkFailure {
-    const error = response === null ? null : errorOf(response);
-    const answer = error === null ? 'got no response' : `was rejected with ${error.text}${ADVICE[error.code] ?? ''}`;
-    return targetFailure(cause, `${this.#init.server.url}: the request for ${wish} ${answer}`);
+  #failureOf(cause: string, subject: string, response: StunMessage | null): LinkFailure {
+    const error = response === null ? null : stunErrorOf(response);
+    const answer = error === null ? 'got no response' : `was rejected with ${error.text}${HINTS[error.code] ?? ''}`;
+    return linkTargetFailure(cause, `${this.#init.server.url}: the request for ${subject} ${answer}`);
   }
 
   #fail(failure: LinkFailure): void {
-    if (this.#isLeft) return;
-    this.leave();
-    this.#init.onTrouble(failure, this, null);
+    if (this.#isClosed) return;
+    this.close();
+    this.#init.onFailure(failure, this, null);
   }
 }

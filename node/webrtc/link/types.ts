@@ -3,7 +3,7 @@
 // sections or packet contents.
 
 import type { Clock } from '../../base/clock.ts';
-import type { Mile } from '../../media/mile.ts';
+import type { ImpairedLink } from '../../media/mile.ts';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
 import type { RtcTransport } from '../../wire/sdp-webrtc.ts';
 
@@ -26,7 +26,7 @@ export interface LinkFailure {
 }
 
 /** A data channel (RFC 8831). */
-export interface Channel {
+export interface DataChannel {
   readonly label: string;
   /** Returns false if the channel is closed or its send buffer is full. */
   send(message: string | Uint8Array): boolean;
@@ -34,7 +34,7 @@ export interface Channel {
 }
 
 /**
- * Never called synchronously from `Links.open`, or after `close`. Times are on the worker's clock, and packet times
+ * Never called synchronously from `WebrtcLinks.open`, or after `close`. Times are on the worker's clock, and packet times
  * come from the kernel.
  */
 export interface LinkListener {
@@ -50,7 +50,7 @@ export interface LinkListener {
   /** An unusable packet: `auth`, `replayed` or `malformed`. */
   rejected(kind: string): void;
   /** A local or remote data channel has opened. */
-  channel(channel: Channel): void;
+  channel(channel: DataChannel): void;
   /** Called once, after the link has closed itself. */
   failed(failure: LinkFailure): void;
 }
@@ -72,10 +72,10 @@ export interface LinkInit {
   readonly admitTarget: (hostPort: string) => void;
   readonly listener: LinkListener;
   /** The impaired link of the participant that owns this link. */
-  readonly mile?: Mile | undefined;
+  readonly impairedLink?: ImpairedLink | undefined;
 }
 
-export interface Link {
+export interface WebrtcLink {
   readonly local: LinkParameters;
   /** From the last successful check, or null before the first. */
   readonly roundTripMs: number | null;
@@ -88,7 +88,7 @@ export interface Link {
   addCandidate(line: string | null): void;
   /** Creates new credentials in `local` and emits the candidates again. Media keeps its path until a new one is selected. */
   restart(): void;
-  /** Encrypts and sends the first `length` bytes of `Links.out`, and may overwrite them. Has no effect until the link is secured. */
+  /** Encrypts and sends the first `length` bytes of `WebrtcLinks.out`, and may overwrite them. Has no effect until the link is secured. */
   sendRtp(length: number): void;
   sendRtcp(length: number): void;
   /** Total packets that the kernel dropped at this link's sockets. */
@@ -103,7 +103,7 @@ export interface LinksInit {
 }
 
 /** All links of a process. */
-export interface Links {
+export interface WebrtcLinks {
   /** The buffer in which a packet of up to 1,400 bytes is written, from offset 0, before it is sent. */
   readonly out: Uint8Array;
   /** Why all links use node-datachannel and what that costs, or null if they do not. */
@@ -112,7 +112,7 @@ export interface Links {
    * Rejects with a Node-style `code` if there is no socket or route, or with QUILT_NO_LIBRARY if node-datachannel is
    * needed but missing.
    */
-  open(init: LinkInit): Promise<Link>;
+  open(init: LinkInit): Promise<WebrtcLink>;
   /** Returns the reason that measurements since the last call are tainted, or null. */
   takeTaint?(): string | null;
   close(): void;

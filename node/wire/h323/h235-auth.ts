@@ -16,18 +16,18 @@ const ANY_HMAC_SHA1_96 = /^0\.0\.8\.235\.0\.\d+\.6$/;
 const HASH_BYTES = 12;
 const ZEROS = new Uint8Array(HASH_BYTES);
 /** A placeholder for the hash, which locates it in the encoded message. It is not valid UTF-8 or UTF-16, so it cannot occur in text. */
-const MARK = Buffer.from('dcdfdeddff9107c3a85e36f1', 'hex');
-const UNSEALED = { algorithmOID: HMAC_SHA1_96, paramS: {}, hash: { bytes: MARK, bitCount: HASH_BYTES * 8 } };
+const HASH_PLACEHOLDER = Buffer.from('dcdfdeddff9107c3a85e36f1', 'hex');
+const UNSEALED = { algorithmOID: HMAC_SHA1_96, paramS: {}, hash: { bytes: HASH_PLACEHOLDER, bitCount: HASH_BYTES * 8 } };
 /** Peers store the counter as a signed 32-bit integer. */
 const COUNT_MAX = 0x7fff_ffff;
 
-export interface SignerInit {
+export interface H235SignerInit {
   readonly password: string;
   readonly senderId: string;
   readonly wallMs: () => number;
 }
 
-export class Signer {
+export class H235Signer {
   /** The terminal's user name, or its endpoint identifier once it is registered. */
   senderId: string;
   receiverId: string | undefined;
@@ -35,7 +35,7 @@ export class Signer {
   readonly #wallMs: () => number;
   #count = 0;
 
-  constructor({ password, senderId, wallMs }: SignerInit) {
+  constructor({ password, senderId, wallMs }: H235SignerInit) {
     this.senderId = senderId;
     this.#key = createHash('sha1').update(password).digest();
     this.#wallMs = wallMs;
@@ -56,7 +56,7 @@ export class Signer {
 
   /** Writes the hash into an encoded message. A message without `tokens()` is left unchanged. */
   seal(message: Uint8Array): void {
-    const offset = offsetOf(message, MARK);
+    const offset = offsetOf(message, HASH_PLACEHOLDER);
     if (offset >= 0) message.set(this.#hash(message, offset), offset);
   }
 

@@ -2,8 +2,8 @@
 // generic containers that carry newer features such as H.264 and H.239.
 // biome-ignore-all format: a table, many fields a line
 
-import {
-  choice, each, ia5String, integer, listOf, NULL, OID, octets, optional, recursive, sequence, type Type, UNSUPPORTED, type ValueOf,
+import {type AsnType, 
+  choice, each, ia5String, integer, listOf, NULL, OID, octets, optional, recursive, sequence, UNSUPPORTED, type ValueOf,
 } from '../per/schema.ts';
 
 export const UINT8 = integer(0, 255);
@@ -41,7 +41,7 @@ const GenericParameter = sequence({
   parameterIdentifier: ParameterIdentifier,
   parameterValue: choice({
     logical: NULL, booleanArray: UINT8, unsignedMin: UINT16, unsignedMax: UINT16, unsigned32Min: UINT32, unsigned32Max: UINT32,
-    octetString: octets(), genericParameter: listOf(recursive((): Type => GenericParameter)),
+    octetString: octets(), genericParameter: listOf(recursive((): AsnType => GenericParameter)),
   }, {}),
   supersedes: optional(listOf(ParameterIdentifier)),
 }, {});
@@ -60,7 +60,7 @@ export const GenericMessage = sequence({
 }, {});
 export type GenericMessage = ValueOf<typeof GenericMessage>;
 
-export function parameter(standard: number, parameterValue: GenericParameter['parameterValue']): GenericParameter {
+export function genericParameter(standard: number, parameterValue: GenericParameter['parameterValue']): GenericParameter {
   return { parameterIdentifier: { standard }, parameterValue };
 }
 
@@ -68,7 +68,7 @@ export function parameter(standard: number, parameterValue: GenericParameter['pa
  * Returns a parameter's value of any numeric type, because peers differ in which they use. A logical parameter that is
  * present yields 1.
  */
-export function numberOf(parameters: readonly GenericParameter[] | undefined, standard: number): number | undefined {
+export function genericParameterValue(parameters: readonly GenericParameter[] | undefined, standard: number): number | undefined {
   const value = parameters?.find((one) => one.parameterIdentifier.standard === standard)?.parameterValue;
   if (value === undefined) return undefined;
   if (value.logical === null) return 1;

@@ -15,7 +15,7 @@ export interface BearerCapability {
 }
 
 /** A Q.850 cause or a progress description, with its location (0 is the user). */
-export interface Located {
+export interface LocatedValue {
   readonly value: number;
   readonly location: number;
 }
@@ -28,13 +28,13 @@ export interface PartyNumber {
   readonly presentation?: number;
 }
 
-export interface Elements {
+export interface Q931Elements {
   bearerCapability?: BearerCapability;
-  cause?: Located;
+  cause?: LocatedValue;
   callState?: number;
   /** Present in a Facility message, and usually empty. */
   facility?: Uint8Array;
-  progress?: Located;
+  progress?: LocatedValue;
   /** Sent as UTF-8, truncated to fit the element. */
   display?: string;
   keypad?: string;
@@ -86,7 +86,7 @@ const bearerCapability: Format<BearerCapability> = {
   },
 };
 
-const located: Format<Located> = {
+const located: Format<LocatedValue> = {
   read(contents) {
     const value = contents[afterGroup(contents)];
     return value === undefined ? undefined : { value: low7(value), location: (contents[0] as number) & 0x0f };
@@ -137,11 +137,11 @@ const userUser: Format<Uint8Array> = {
 
 interface KnownElement {
   readonly id: number;
-  readonly name: keyof Elements;
+  readonly name: keyof Q931Elements;
   readonly format: Format<unknown>;
 }
 
-function known<Name extends keyof Elements>(id: number, name: Name, format: Format<Required<Elements>[Name]>): KnownElement {
+function known<Name extends keyof Q931Elements>(id: number, name: Name, format: Format<Required<Q931Elements>[Name]>): KnownElement {
   return { id, name, format };
 }
 

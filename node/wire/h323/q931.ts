@@ -4,7 +4,7 @@
 
 import { assert } from '../../base/assert.ts';
 import { read16, write16 } from '../big-endian.ts';
-import { type Elements, KNOWN_ELEMENTS, USER_USER } from './q931-elements.ts';
+import { KNOWN_ELEMENTS, type Q931Elements, USER_USER } from './q931-elements.ts';
 
 export const Q931_TYPE = {
   alerting: 0x01,
@@ -29,7 +29,7 @@ export interface RawElement<Contents = Uint8Array> {
   readonly contents: Contents;
 }
 
-export interface Q931Message extends Elements {
+export interface Q931Message extends Q931Elements {
   /** A value of Q931_TYPE, or any other type that a peer sent. */
   type: number;
   /** 15 bits. */
@@ -56,7 +56,7 @@ const NON_LOCKING = 0x08;
 /** Limits memory, because one byte can be an element and each kept element costs two objects. */
 const OTHERS_MAX = 64;
 
-const refused = (kind: Q931Failure['kind'], detail: string): Q931Result => ({ ok: false, failure: { kind, detail } });
+const decodeFailure = (kind: Q931Failure['kind'], detail: string): Q931Result => ({ ok: false, failure: { kind, detail } });
 
 function lengthBytesOf(codeset: number, id: number): number {
   if (id >= SINGLE_OCTET) return 0;
@@ -65,8 +65,8 @@ function lengthBytesOf(codeset: number, id: number): number {
 
 /** `bytes` is the payload of one TPKT packet. */
 export function decodeQ931(bytes: Uint8Array): Q931Result {
-  if (bytes.length < HEADER_BYTES) return refused('truncated', 'shorter than a Q.931 header');
-  if (read16(bytes, 0) !== START) return refused('not-q931', 'not a Q.931 message with a two-byte call reference');
+  if (bytes.length < HEADER_BYTES) return decodeFailure('truncated', 'shorter than a Q.931 header');
+  if (read16(bytes, 0) !== START) return decodeFailure('not-q931', 'not a Q.931 message with a two-byte call reference');
   const reference = read16(bytes, 2);
   const message: Q931Message = {
     type: bytes[4] as number,
@@ -84,11 +84,11 @@ export function decodeQ931(bytes: Uint8Array): Q931Result {
     }
     let length = 0;
     for (let left = lengthBytesOf(codeset, id); left > 0; left--) length = (length << 8) | (bytes[at++] ?? 0);
-    if (at + length > bytes.length) return refused('truncated', `Q.931 element 0x${id.toString(16)} is truncated`);
+    if (at + length > bytes.length) return decodeFailure('truncated', `Q.931 element 0x${id.toString(16)} is truncated`);
     const contents = bytes.subarray(at, at + length);
-    if (codeset !== 0 || !maybeReadKnown(id, contents, message)) {
+    if (codeset !== 0 || !tryReadKnown(id, contents, message)) {
       message.others ??= [];
-      if (message.others.length === OTHERS_MAX) return refused('too-large', `more than ${OTHERS_MAX} unknown Q.931 elements`);
+      if (message.others.length === OTHERS_MAX) return decodeFailure('too-large', `more than ${OTHERS_MAX} unknown Q.931 elements`);
       message.others.push({ codeset, id, contents: new Uint8Array(contents) });
     }
     at += length;
@@ -97,7 +97,7 @@ export function decodeQ931(bytes: Uint8Array): Q931Result {
   return { ok: true, value: message };
 }
 
-function maybeReadKnown(id: number, contents: Uint8Array, into: { [Name in keyof Elements]: unknown }): boolean {
+function tryReadKnown(id: number, contents: Uint8Array, into: { [Name in keyof Q931Elements]: unknown }): boolean {
   const known = KNOWN_ELEMENTS.find((each) => each.id === id);
   if (known === undefined || into[known.name] !== undefined) return false;
   into[known.name] = known.format.read(contents);

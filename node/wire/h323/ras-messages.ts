@@ -1,9 +1,9 @@
 // RAS helpers for both terminals and gatekeepers: reading the sequence number and tokens, distinguishing responses from
 // requests, signing, and building an unknownMessageResponse (H.225.0, 7.17).
 
-import { chosen, encodePer } from '../per/codec.ts';
+import { choiceName, encodePer } from '../per/codec.ts';
 import type { CryptoH323Token } from './h225-common.ts';
-import type { Signer } from './h235-auth.ts';
+import type { H235Signer } from './h235-auth.ts';
 import { RasMessage } from './ras.ts';
 
 /** Maximum bytes echoed in an unknownMessageResponse. More would not fit in a packet. */
@@ -16,31 +16,31 @@ export interface RasReason {
 }
 
 /** An opaque message has none of these fields. */
-export interface CommonFields {
+export interface RasCommonFields {
   readonly requestSeqNum?: number;
   readonly endpointIdentifier?: string;
   readonly cryptoTokens?: readonly CryptoH323Token[];
   readonly rejectReason?: RasReason;
 }
 
-export const commonFields = (message: RasMessage): CommonFields => Object.values(message)[0] as CommonFields;
+export const rasCommonFields = (message: RasMessage): RasCommonFields => Object.values(message)[0] as RasCommonFields;
 
 /** A response must never get a response, or two peers could loop forever. */
-export const isAnswer = (message: RasMessage): boolean => /(Confirm|Reject|Response|InProgress|Ack|Nak)$/.test(chosen(message));
+export const isRasResponse = (message: RasMessage): boolean => /(Confirm|Reject|Response|InProgress|Ack|Nak)$/.test(choiceName(message));
 
-export const reasonName = (reason: RasReason): string => chosen(reason.securityError ?? reason);
+export const reasonName = (reason: RasReason): string => choiceName(reason.securityError ?? reason);
 
 export const bandwidthUnits = (bitsPerSecond: number): number => Math.min(0xffff_ffff, Math.ceil(bitsPerSecond / UNIT_BITS_EACH_WAY));
 export const bitsEachWay = (units: number): number => units * UNIT_BITS_EACH_WAY;
 
-export function encodeRas(message: RasMessage, signer: Signer | null): Uint8Array {
+export function encodeRas(message: RasMessage, signer: H235Signer | null): Uint8Array {
   if (signer === null) return encodePer(RasMessage, message);
-  const bytes = encodePer(RasMessage, { [chosen(message)]: { ...commonFields(message), cryptoTokens: signer.tokens() } });
+  const bytes = encodePer(RasMessage, { [choiceName(message)]: { ...rasCommonFields(message), cryptoTokens: signer.tokens() } });
   signer.seal(bytes);
   return bytes;
 }
 
-export function notUnderstood(message: RasMessage, bytes: Uint8Array): RasMessage {
-  const requestSeqNum = commonFields(message).requestSeqNum ?? 1;
+export function unknownMessageResponseFor(message: RasMessage, bytes: Uint8Array): RasMessage {
+  const requestSeqNum = rasCommonFields(message).requestSeqNum ?? 1;
   return { unknownMessageResponse: { requestSeqNum, messageNotUnderstood: bytes.subarray(0, ECHO_BYTES_MAX) } };
 }

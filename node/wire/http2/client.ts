@@ -2,33 +2,45 @@
 // events. Flow-control windows are as large as a browser's, so that a load test measures the target and not its own
 // window. Server push is disabled, and invalid frames are reported as error messages.
 
-import { ERROR, FLAG, FRAME, FRAME_BYTES, FrameReader, frame, frameHead, SETTING, settingsPayload, uint32, unpadded } from './frames.ts';
-import { type AnswerHead, AnswerHeads, type RequestHead, RequestHeads, readAnswer } from './heads.ts';
-import type { Field } from './hpack.ts';
+import {
+  ERROR,
+  FLAG,
+  FRAME,
+  FRAME_PAYLOAD_BYTES_MAX,
+  FrameReader,
+  frame,
+  frameHeader,
+  SETTING,
+  settingsPayload,
+  uint32,
+  unpadded,
+} from './frames.ts';
+import { type Http2RequestHead, type Http2ResponseHead, parseResponseHead, RequestHeaderEncoder, ResponseHeaderDecoder } from './heads.ts';
+import type { HeaderField } from './hpack.ts';
 
-export interface Request extends RequestHead {
+export interface Http2Request extends Http2RequestHead {
   readonly body: readonly Buffer[];
 }
 
 /** Receives the events of one request. Buffers are valid only during the callback. */
-export interface StreamSink {
-  readonly onHead: (status: number, fields: readonly Field[]) => void;
+export interface Http2StreamSink {
+  readonly onHead: (status: number, fields: readonly HeaderField[]) => void;
   readonly onData: (bytes: Buffer) => void;
   readonly onEnd: () => void;
   /** `isUnprocessed` means that the server did not process the request, so it may be retried. */
-  readonly onReset: (why: string, isUntouched: boolean) => void;
+  readonly onReset: (reason: string, isUnprocessed: boolean) => void;
   /** The server requires HTTP/1.1 for this request. */
-  readonly onHttp1: () => void;
+  readonly onHttp1Required: () => void;
 }
 
 interface Stream {
   readonly id: number;
-  readonly sink: StreamSink;
+  readonly sink: Http2StreamSink;
   /** The unsent part of the request body. */
   body: Buffer[];
   sendWindow: number;
   /** Bytes received and not yet returned in a WINDOW_UPDATE. */
-  taken: number;
+  unacknowledgedBytes: number;
   hasHead: boolean;
   readonly isBodiless: boolean;
   /** Remaining response body bytes according to content-length, or NaN if unknown. */
@@ -42,29 +54,29 @@ const WINDOW_MAX = 2 ** 31 - 1;
 const STREAM_WINDOW = 6 * 1024 * 1024;
 const CONNECTION_WINDOW = 15 * 1024 * 1024;
 /** Stream limit assumed until the server's settings arrive. */
-const STREAMS_UNTOLD = 100;
+const INITIAL_STREAMS_MAX = 100;
 /** About 2 MB of acknowledgments. A server that probes bandwidth with pings stays far below this while an upload is blocked. */
-const ECHOES_MAX = 10_000;
+const UNREAD_ACKS_MAX = 10_000;
 const ERROR_NAMES = new Map<number, string>(Object.entries(ERROR).map(([name, code]) => [code, name]));
 
 export class Http2Client {
   readonly #write: (bytes: Buffer) => void;
   readonly #isStuck: () => boolean;
-  readonly #reader = new FrameReader((type, flags, stream, payload) => this.#take(type, flags, stream, payload));
-  readonly #requests = new RequestHeads();
-  readonly #answers = new AnswerHeads((id, fields, isLast) => this.#hear(id, fields, isLast));
+  readonly #reader = new FrameReader((type, flags, stream, payload) => this.#onFrame(type, flags, stream, payload));
+  readonly #requests = new RequestHeaderEncoder();
+  readonly #responses = new ResponseHeaderDecoder((id, fields, isLast) => this.#onHeaders(id, fields, isLast));
   readonly #streams = new Map<number, Stream>();
   #nextId = 1;
-  #streamsMax = STREAMS_UNTOLD;
+  #streamsMax = INITIAL_STREAMS_MAX;
   #streamWindow = WINDOW_DEFAULT;
   #sendWindow = WINDOW_DEFAULT;
-  #taken = 0;
+  #unacknowledgedBytes = 0;
   /** PING and SETTINGS acknowledgments sent since the server last read. */
-  #echoes = 0;
-  #isGoing = false;
+  #unreadAcks = 0;
+  #isGoingAway = false;
   #hasSettings = false;
   /** The last parsed response headers. The decoder returns the same list for the same bytes. */
-  #answer: AnswerHead = readAnswer([]);
+  #lastResponse: Http2ResponseHead = parseResponseHead([]);
 
   /** `write` sends bytes in order. `isStuck` returns whether they are queuing because the server is not reading. */
   constructor(write: (bytes: Buffer) => void, isStuck: () => boolean) {
@@ -74,24 +86,24 @@ export class Http2Client {
       [SETTING.enablePush, 0],
       [SETTING.initialWindow, STREAM_WINDOW],
     ]);
-    const credit = frame(FRAME.window, 0, 0, uint32(CONNECTION_WINDOW - WINDOW_DEFAULT));
-    write(Buffer.concat([PREFACE, frame(FRAME.settings, 0, 0, settings), credit]));
+    const windowUpdate = frame(FRAME.window, 0, 0, uint32(CONNECTION_WINDOW - WINDOW_DEFAULT));
+    write(Buffer.concat([PREFACE, frame(FRAME.settings, 0, 0, settings), windowUpdate]));
   }
 
   /** Number of further requests that may be sent now. */
-  get room(): number {
-    return this.#isGoing || this.#nextId > WINDOW_MAX ? 0 : Math.max(0, this.#streamsMax - this.#streams.size);
+  get availableStreams(): number {
+    return this.#isGoingAway || this.#nextId > WINDOW_MAX ? 0 : Math.max(0, this.#streamsMax - this.#streams.size);
   }
   /** The server accepts no more requests, or the stream IDs are exhausted. */
-  get isSpent(): boolean {
-    return this.#isGoing || this.#nextId > WINDOW_MAX;
+  get isExhausted(): boolean {
+    return this.#isGoingAway || this.#nextId > WINDOW_MAX;
   }
-  get busy(): number {
+  get activeStreams(): number {
     return this.#streams.size;
   }
 
   /** Sends a request and returns its stream ID. Requires a free stream. */
-  request(request: Request, sink: StreamSink): number {
+  request(request: Http2Request, sink: Http2StreamSink): number {
     const id = this.#nextId;
     this.#nextId += 2;
     const body = [...request.body];
@@ -100,7 +112,7 @@ export class Http2Client {
     this.#writeHead(id, block, hasBody ? 0 : FLAG.endStream);
     const isBodiless = request.method === 'HEAD';
     const sendWindow = this.#streamWindow;
-    const stream: Stream = { id, sink, body, sendWindow, taken: 0, hasHead: false, isBodiless, missing: Number.NaN };
+    const stream: Stream = { id, sink, body, sendWindow, unacknowledgedBytes: 0, hasHead: false, isBodiless, missing: Number.NaN };
     this.#streams.set(id, stream);
     if (hasBody) this.#sendBody(stream);
     return id;
@@ -117,66 +129,66 @@ export class Http2Client {
   }
 
   /** Fails all open requests, because the connection has ended. */
-  close(why: string): void {
-    this.#isGoing = true;
+  close(reason: string): void {
+    this.#isGoingAway = true;
     const open = [...this.#streams.values()];
     this.#streams.clear();
-    for (const { sink } of open) sink.onReset(why, false);
+    for (const { sink } of open) sink.onReset(reason, false);
   }
 
   /** Frames for a finished request may still be in flight. */
-  #wasMade(id: number): boolean {
+  #wasOpened(id: number): boolean {
     return id % 2 === 1 && id < this.#nextId;
   }
 
   #writeHead(id: number, block: Buffer, endStream: number): void {
-    if (block.length <= FRAME_BYTES) return this.#write(frame(FRAME.headers, FLAG.endHeaders | endStream, id, block));
-    for (let at = 0; at < block.length; at += FRAME_BYTES) {
-      const piece = block.subarray(at, at + FRAME_BYTES);
-      const end = at + FRAME_BYTES >= block.length ? FLAG.endHeaders : 0;
-      this.#write(frame(at === 0 ? FRAME.headers : FRAME.continuation, end | (at === 0 ? endStream : 0), id, piece));
+    if (block.length <= FRAME_PAYLOAD_BYTES_MAX) return this.#write(frame(FRAME.headers, FLAG.endHeaders | endStream, id, block));
+    for (let at = 0; at < block.length; at += FRAME_PAYLOAD_BYTES_MAX) {
+      const chunk = block.subarray(at, at + FRAME_PAYLOAD_BYTES_MAX);
+      const end = at + FRAME_PAYLOAD_BYTES_MAX >= block.length ? FLAG.endHeaders : 0;
+      this.#write(frame(at === 0 ? FRAME.headers : FRAME.continuation, end | (at === 0 ? endStream : 0), id, chunk));
     }
   }
 
   /** Sends as much of the body as both flow-control windows allow. */
   #sendBody(stream: Stream): void {
     while (stream.body.length > 0) {
-      const room = Math.min(FRAME_BYTES, this.#sendWindow, stream.sendWindow);
+      const room = Math.min(FRAME_PAYLOAD_BYTES_MAX, this.#sendWindow, stream.sendWindow);
       const [first] = stream.body as [Buffer];
       if (room <= 0 && first.length > 0) return;
-      const piece = first.subarray(0, room);
-      if (piece.length === first.length) stream.body.shift();
+      const chunk = first.subarray(0, room);
+      if (chunk.length === first.length) stream.body.shift();
       else stream.body[0] = first.subarray(room);
-      this.#sendWindow -= piece.length;
-      stream.sendWindow -= piece.length;
-      this.#write(frameHead(FRAME.data, stream.body.length === 0 ? FLAG.endStream : 0, stream.id, piece.length));
-      if (piece.length > 0) this.#write(piece);
+      this.#sendWindow -= chunk.length;
+      stream.sendWindow -= chunk.length;
+      this.#write(frameHeader(FRAME.data, stream.body.length === 0 ? FLAG.endStream : 0, stream.id, chunk.length));
+      if (chunk.length > 0) this.#write(chunk);
     }
   }
 
-  #take(type: number, flags: number, id: number, payload: Buffer): string | null {
+  #onFrame(type: number, flags: number, id: number, payload: Buffer): string | null {
     if (!this.#hasSettings && type !== FRAME.settings) return 'the first frame is not SETTINGS; is this HTTP/2?';
-    if (this.#answers.isCutBy(type, id)) return 'a header block was interrupted by another frame';
+    if (this.#responses.isInterruptedBy(type, id)) return 'a header block was interrupted by another frame';
     switch (type) {
       case FRAME.data:
-        return this.#takeData(flags, id, payload);
+        return this.#onData(flags, id, payload);
       case FRAME.headers:
-        return this.#answers.begin(flags, id, payload);
+        return this.#responses.begin(flags, id, payload);
       case FRAME.continuation:
-        return this.#answers.goOn(flags, payload);
+        return this.#responses.appendFragment(flags, payload);
       case FRAME.settings:
-        return this.#takeSettings(flags, payload);
+        return this.#onSettings(flags, payload);
       case FRAME.reset:
-        return payload.length === 4 ? this.#takeReset(id, payload.readUInt32BE(0)) : 'a RST_STREAM frame has an invalid length';
+        return payload.length === 4 ? this.#onReset(id, payload.readUInt32BE(0)) : 'a RST_STREAM frame has an invalid length';
       case FRAME.window:
         return payload.length === 4
-          ? this.#takeCredit(id, payload.readUInt32BE(0) & WINDOW_MAX)
+          ? this.#onWindowUpdate(id, payload.readUInt32BE(0) & WINDOW_MAX)
           : 'a WINDOW_UPDATE frame has an invalid length';
       case FRAME.ping:
         if (payload.length !== 8) return 'a PING frame has an invalid length';
-        return (flags & FLAG.ack) === 0 ? this.#echo(frame(FRAME.ping, FLAG.ack, 0, payload)) : null;
+        return (flags & FLAG.ack) === 0 ? this.#sendAck(frame(FRAME.ping, FLAG.ack, 0, payload)) : null;
       case FRAME.goaway:
-        return this.#takeGoaway(payload);
+        return this.#onGoaway(payload);
       case FRAME.push:
         return 'received PUSH_PROMISE although push is disabled';
       default:
@@ -184,15 +196,15 @@ export class Http2Client {
     }
   }
 
-  #takeData(flags: number, id: number, payload: Buffer): string | null {
-    this.#taken += payload.length;
-    if (this.#taken > CONNECTION_WINDOW / 2) {
-      this.#write(frame(FRAME.window, 0, 0, uint32(this.#taken)));
-      this.#taken = 0;
+  #onData(flags: number, id: number, payload: Buffer): string | null {
+    this.#unacknowledgedBytes += payload.length;
+    if (this.#unacknowledgedBytes > CONNECTION_WINDOW / 2) {
+      this.#write(frame(FRAME.window, 0, 0, uint32(this.#unacknowledgedBytes)));
+      this.#unacknowledgedBytes = 0;
     }
     const stream = this.#streams.get(id);
     // The request may have been canceled.
-    if (stream === undefined) return this.#wasMade(id) ? null : 'received DATA for a stream that was never opened';
+    if (stream === undefined) return this.#wasOpened(id) ? null : 'received DATA for a stream that was never opened';
     if (!stream.hasHead) return 'received DATA before the response headers';
     const data = unpadded(flags, payload, 0);
     if (data === null) return 'the padding of a DATA frame exceeds its length';
@@ -200,20 +212,20 @@ export class Http2Client {
     if (data.length > 0) stream.sink.onData(data);
     if ((flags & FLAG.endStream) !== 0) this.#end(stream);
     else {
-      stream.taken += payload.length;
-      if (stream.taken <= STREAM_WINDOW / 2) return null;
-      this.#write(frame(FRAME.window, 0, id, uint32(stream.taken)));
-      stream.taken = 0;
+      stream.unacknowledgedBytes += payload.length;
+      if (stream.unacknowledgedBytes <= STREAM_WINDOW / 2) return null;
+      this.#write(frame(FRAME.window, 0, id, uint32(stream.unacknowledgedBytes)));
+      stream.unacknowledgedBytes = 0;
     }
     return null;
   }
 
-  #hear(id: number, fields: readonly Field[], isLast: boolean): string | null {
+  #onHeaders(id: number, fields: readonly HeaderField[], isLast: boolean): string | null {
     const stream = this.#streams.get(id);
-    if (stream === undefined) return this.#wasMade(id) ? null : 'received a response for a stream that was never opened';
+    if (stream === undefined) return this.#wasOpened(id) ? null : 'received a response for a stream that was never opened';
     if (!stream.hasHead) {
-      if (this.#answer.fields !== fields) this.#answer = readAnswer(fields);
-      const { status, bodyBytes } = this.#answer;
+      if (this.#lastResponse.fields !== fields) this.#lastResponse = parseResponseHead(fields);
+      const { status, bodyBytes } = this.#lastResponse;
       if (!(status >= 100 && status <= 999)) return 'the response has no valid status';
       if (status < 200) return isLast ? 'an informational response ended the stream' : null;
       stream.hasHead = true;
@@ -239,7 +251,7 @@ export class Http2Client {
     else stream.sink.onEnd();
   }
 
-  #takeSettings(flags: number, payload: Buffer): string | null {
+  #onSettings(flags: number, payload: Buffer): string | null {
     if ((flags & FLAG.ack) !== 0) return null;
     if (payload.length % 6 !== 0) return 'a SETTINGS frame has an invalid length';
     this.#hasSettings = true;
@@ -254,26 +266,26 @@ export class Http2Client {
         this.#streamWindow = value;
       }
     }
-    const problem = this.#echo(frame(FRAME.settings, FLAG.ack, 0, Buffer.alloc(0)));
+    const problem = this.#sendAck(frame(FRAME.settings, FLAG.ack, 0, Buffer.alloc(0)));
     this.#sendBodies();
     return problem;
   }
 
-  #echo(answer: Buffer): string | null {
-    this.#echoes = this.#isStuck() ? this.#echoes + 1 : 0;
+  #sendAck(answer: Buffer): string | null {
+    this.#unreadAcks = this.#isStuck() ? this.#unreadAcks + 1 : 0;
     this.#write(answer);
-    return this.#echoes > ECHOES_MAX ? 'the server floods PING or SETTINGS frames without reading the acknowledgments' : null;
+    return this.#unreadAcks > UNREAD_ACKS_MAX ? 'the server floods PING or SETTINGS frames without reading the acknowledgments' : null;
   }
 
-  #takeReset(id: number, code: number): string | null {
+  #onReset(id: number, code: number): string | null {
     const stream = this.#streams.get(id);
     this.#streams.delete(id);
-    if (code === ERROR.http1Required) stream?.sink.onHttp1();
+    if (code === ERROR.http1Required) stream?.sink.onHttp1Required();
     else stream?.sink.onReset(`the target canceled the request (${ERROR_NAMES.get(code) ?? code})`, code === ERROR.refused);
     return null;
   }
 
-  #takeCredit(id: number, bytes: number): string | null {
+  #onWindowUpdate(id: number, bytes: number): string | null {
     if (id === 0) {
       this.#sendWindow += bytes;
       this.#sendBodies();
@@ -290,10 +302,10 @@ export class Http2Client {
     for (const stream of this.#streams.values()) if (stream.body.length > 0) this.#sendBody(stream);
   }
 
-  #takeGoaway(payload: Buffer): string | null {
+  #onGoaway(payload: Buffer): string | null {
     if (payload.length < 8) return 'a GOAWAY frame is truncated';
     const last = payload.readUInt32BE(0) & WINDOW_MAX;
-    this.#isGoing = true;
+    this.#isGoingAway = true;
     for (const stream of [...this.#streams.values()]) {
       if (stream.id <= last) continue;
       this.#streams.delete(stream.id);

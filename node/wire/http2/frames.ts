@@ -28,20 +28,20 @@ export const ERROR = {
 
 export const SETTING = { enablePush: 2, concurrentStreams: 3, initialWindow: 4, frameSize: 5, tableSize: 1 } as const;
 
-export const HEAD_BYTES = 9;
+export const FRAME_HEADER_BYTES = 9;
 /** The default SETTINGS_MAX_FRAME_SIZE, which this client never raises. */
-export const FRAME_BYTES = 16_384;
+export const FRAME_PAYLOAD_BYTES_MAX = 16_384;
 
 export function frame(type: number, flags: number, stream: number, payload: Buffer): Buffer {
-  const bytes = Buffer.allocUnsafe(HEAD_BYTES + payload.length);
+  const bytes = Buffer.allocUnsafe(FRAME_HEADER_BYTES + payload.length);
   writeHead(bytes, type, flags, stream, payload.length);
-  payload.copy(bytes, HEAD_BYTES);
+  payload.copy(bytes, FRAME_HEADER_BYTES);
   return bytes;
 }
 
 /** Returns only the frame header, for a payload that is written after it without a copy. */
-export function frameHead(type: number, flags: number, stream: number, length: number): Buffer {
-  const bytes = Buffer.allocUnsafe(HEAD_BYTES);
+export function frameHeader(type: number, flags: number, stream: number, length: number): Buffer {
+  const bytes = Buffer.allocUnsafe(FRAME_HEADER_BYTES);
   writeHead(bytes, type, flags, stream, length);
   return bytes;
 }
@@ -99,7 +99,7 @@ export class FrameReader {
     const bytes = this.#partial === null ? chunk : Buffer.concat([this.#partial, chunk]);
     let at = 0;
     while (at < bytes.length) {
-      const next = this.#bytesLeft > 0 ? this.#goOn(bytes, at) : this.#begin(bytes, at);
+      const next = this.#bytesLeft > 0 ? this.#continueData(bytes, at) : this.#begin(bytes, at);
       if (typeof next === 'string') return next;
       if (next === at) break;
       at = next;
@@ -110,21 +110,22 @@ export class FrameReader {
 
   /** Returns the offset after the consumed bytes, which is `at` if more input is needed. */
   #begin(bytes: Buffer, at: number): number | string {
-    if (bytes.length - at < HEAD_BYTES) return at;
+    if (bytes.length - at < FRAME_HEADER_BYTES) return at;
     const length = bytes.readUIntBE(at, 3);
-    if (length > FRAME_BYTES) return `a frame of ${length} bytes exceeds the limit of ${FRAME_BYTES}; is this HTTP/2?`;
+    if (length > FRAME_PAYLOAD_BYTES_MAX)
+      return `a frame of ${length} bytes exceeds the limit of ${FRAME_PAYLOAD_BYTES_MAX}; is this HTTP/2?`;
     const [type, flags] = [bytes[at + 3] as number, bytes[at + 4] as number];
     const stream = bytes.readUInt32BE(at + 5) & 0x7fffffff;
-    const end = at + HEAD_BYTES + length;
-    if (end <= bytes.length) return this.#sink(type, flags, stream, bytes.subarray(at + HEAD_BYTES, end)) ?? end;
+    const end = at + FRAME_HEADER_BYTES + length;
+    if (end <= bytes.length) return this.#sink(type, flags, stream, bytes.subarray(at + FRAME_HEADER_BYTES, end)) ?? end;
     if (type !== FRAME.data || (flags & FLAG.padded) !== 0) return at;
     this.#bytesLeft = length;
     this.#flags = flags;
     this.#stream = stream;
-    return at + HEAD_BYTES;
+    return at + FRAME_HEADER_BYTES;
   }
 
-  #goOn(bytes: Buffer, at: number): number | string {
+  #continueData(bytes: Buffer, at: number): number | string {
     const end = Math.min(bytes.length, at + this.#bytesLeft);
     this.#bytesLeft -= end - at;
     const flags = this.#bytesLeft === 0 ? this.#flags : this.#flags & ~FLAG.endStream;

@@ -1,11 +1,11 @@
 // Encodes HTTP/2 request headers and reassembles response headers (RFC 9113, 4.3, 8.2 and 8.3). Most requests of a load
 // test repeat the previous fields, so the last encoded block is cached.
 
-import { bytesOf } from '../http1.ts';
-import { FLAG, FRAME, HEAD_BYTES, unpadded } from './frames.ts';
-import { FIELDS_BYTES_MAX, type Field, HpackDecoder, HpackEncoder } from './hpack.ts';
+import { encodeFieldValue } from '../http1.ts';
+import { FLAG, FRAME, FRAME_HEADER_BYTES, unpadded } from './frames.ts';
+import { FIELDS_BYTES_MAX, type HeaderField, HpackDecoder, HpackEncoder } from './hpack.ts';
 
-export interface RequestHead {
+export interface Http2RequestHead {
   readonly method: string;
   /** http or https. */
   readonly scheme: string;
@@ -17,7 +17,7 @@ export interface RequestHead {
 }
 
 /** Fields that HTTP/2 forbids or expresses differently (RFC 9113, 8.2.2 and 8.3.1), or that are computed here. */
-const OF_HTTP1: ReadonlySet<string> = new Set([
+const EXCLUDED_FIELDS: ReadonlySet<string> = new Set([
   'connection',
   'content-length',
   'host',
@@ -28,18 +28,18 @@ const OF_HTTP1: ReadonlySet<string> = new Set([
 ]);
 const NEEDS_LENGTH: ReadonlySet<string> = new Set(['POST', 'PUT', 'PATCH']);
 
-interface KnownFields {
+interface CachedFields {
   readonly fields: readonly string[];
   readonly host: string | undefined;
-  readonly list: readonly Field[];
+  readonly list: readonly HeaderField[];
   /** The cached block, valid while the encoder's change count equals `changes`. */
   block: Buffer | null;
   changes: number;
 }
 
-export class RequestHeads {
+export class RequestHeaderEncoder {
   readonly #encoder = new HpackEncoder();
-  #known: KnownFields = readFields([]);
+  #known: CachedFields = readFields([]);
 
   /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE. */
   limit(bytesMax: number): void {
@@ -47,10 +47,10 @@ export class RequestHeads {
   }
 
   /** `bodyBytes` is null if there is no body. */
-  encode({ method, scheme, authority, path, fields }: RequestHead, bodyBytes: number | null): Buffer {
+  encode({ method, scheme, authority, path, fields }: Http2RequestHead, bodyBytes: number | null): Buffer {
     if (this.#known.fields !== fields) this.#known = readFields(fields);
     const known = this.#known;
-    const start: Field[] = [
+    const start: HeaderField[] = [
       [':method', method],
       [':scheme', scheme],
       [':authority', known.host ?? authority],
@@ -69,76 +69,76 @@ export class RequestHeads {
   }
 }
 
-function readFields(fields: readonly string[]): KnownFields {
-  const list: Field[] = [];
+function readFields(fields: readonly string[]): CachedFields {
+  const list: HeaderField[] = [];
   let host: string | undefined;
   for (let index = 0; index < fields.length; index += 2) {
     const name = fields[index] as string;
     // Servers reject a field whose value has leading or trailing whitespace (RFC 9113, 8.2.1).
-    const value = bytesOf((fields[index + 1] as string).trim());
+    const value = encodeFieldValue((fields[index + 1] as string).trim());
     if (name === 'host') host = value;
-    else if (!OF_HTTP1.has(name) && (name !== 'te' || value === 'trailers')) list.push([name, value]);
+    else if (!EXCLUDED_FIELDS.has(name) && (name !== 'te' || value === 'trailers')) list.push([name, value]);
   }
   return { fields, host, list, block: null, changes: 0 };
 }
 
-interface OpenHead {
+interface PartialHeaderBlock {
   readonly stream: number;
   readonly isLast: boolean;
-  readonly pieces: Buffer[];
+  readonly fragments: Buffer[];
   bytes: number;
 }
 
 /** Receives each complete header block. Returns null or an error message. */
-export type HeadSink = (stream: number, fields: readonly Field[], isLast: boolean) => string | null;
+export type HeaderBlockSink = (stream: number, fields: readonly HeaderField[], isLast: boolean) => string | null;
 
 /** Reassembles header blocks and decodes every one, because each may change the dynamic table. */
-export class AnswerHeads {
-  readonly #sink: HeadSink;
+export class ResponseHeaderDecoder {
+  readonly #sink: HeaderBlockSink;
   readonly #decoder = new HpackDecoder();
-  #open: OpenHead | null = null;
+  #open: PartialHeaderBlock | null = null;
 
-  constructor(sink: HeadSink) {
+  constructor(sink: HeaderBlockSink) {
     this.#sink = sink;
   }
 
   /** No other frame may interrupt a header block (RFC 9113, 4.3). */
-  isCutBy(type: number, stream: number): boolean {
+  isInterruptedBy(type: number, stream: number): boolean {
     return this.#open !== null && (type !== FRAME.continuation || stream !== this.#open.stream);
   }
 
   begin(flags: number, stream: number, payload: Buffer): string | null {
     const fragment = unpadded(flags, payload, (flags & FLAG.priority) === 0 ? 0 : 5);
     if (fragment === null) return 'the padding of a HEADERS frame exceeds its length';
-    this.#open = { stream, isLast: (flags & FLAG.endStream) !== 0, pieces: [], bytes: 0 };
-    return this.goOn(flags, fragment);
+    this.#open = { stream, isLast: (flags & FLAG.endStream) !== 0, fragments: [], bytes: 0 };
+    return this.appendFragment(flags, fragment);
   }
 
-  goOn(flags: number, fragment: Buffer): string | null {
+  appendFragment(flags: number, fragment: Buffer): string | null {
     const open = this.#open;
     if (open === null) return 'received CONTINUATION without HEADERS';
     // Includes the frame header, so that endless empty frames also reach the limit.
-    open.bytes += HEAD_BYTES + fragment.length;
+    open.bytes += FRAME_HEADER_BYTES + fragment.length;
     if (open.bytes > FIELDS_BYTES_MAX) return `a header block exceeds ${FIELDS_BYTES_MAX} bytes`;
     if ((flags & FLAG.endHeaders) === 0) {
-      open.pieces.push(Buffer.from(fragment));
+      open.fragments.push(Buffer.from(fragment));
       return null;
     }
     this.#open = null;
-    const fields = this.#decoder.decode(open.pieces.length === 0 ? fragment : Buffer.concat([...open.pieces, fragment]));
+    const fields = this.#decoder.decode(open.fragments.length === 0 ? fragment : Buffer.concat([...open.fragments, fragment]));
     return fields === null ? 'a header block cannot be decoded or is too long' : this.#sink(open.stream, fields, open.isLast);
   }
 }
 
-export interface AnswerHead {
-  readonly fields: readonly Field[];
+export interface Http2ResponseHead {
+  readonly fields: readonly HeaderField[];
   /** NaN if the status is missing or invalid. */
   readonly status: number;
   /** Body length from content-length, or NaN if absent. */
   readonly bodyBytes: number;
 }
 
-export function readAnswer(fields: readonly Field[]): AnswerHead {
+export function parseResponseHead(fields: readonly HeaderField[]): Http2ResponseHead {
   let status = Number.NaN;
   let bodyBytes = Number.NaN;
   for (const field of fields) {

@@ -5,7 +5,7 @@
 import { huffmanBits, staticTable } from './hpack-tables.ts';
 
 /** A lower-case name and its value, as byte strings (Latin-1). */
-export type Field = readonly [name: string, value: string];
+export type HeaderField = readonly [name: string, value: string];
 
 /** Per-entry overhead (RFC 7541, 4.1). */
 const ENTRY_BYTES = 32;
@@ -13,11 +13,11 @@ const TABLE_BYTES_DEFAULT = 4096;
 /** Maximum decoded size of a message's fields, because a small block can reference a long field many times. */
 export const FIELDS_BYTES_MAX = 256 * 1024;
 
-const sizeOf = ([name, value]: Field): number => name.length + value.length + ENTRY_BYTES;
+const sizeOf = ([name, value]: HeaderField): number => name.length + value.length + ENTRY_BYTES;
 
 /** The dynamic table. The newest entry has index 62. */
-class Table {
-  entries: Field[] = [];
+class DynamicTable {
+  entries: HeaderField[] = [];
   #bytes = 0;
   #bytesMax = TABLE_BYTES_DEFAULT;
 
@@ -25,16 +25,16 @@ class Table {
     this.#bytesMax = bytesMax;
     this.#evict();
   }
-  add(field: Field): void {
+  add(field: HeaderField): void {
     this.entries.unshift(field);
     this.#bytes += sizeOf(field);
     this.#evict();
   }
-  at(index: number): Field | undefined {
+  at(index: number): HeaderField | undefined {
     return index <= staticTable.length ? staticTable[index - 1] : this.entries[index - staticTable.length - 1];
   }
   #evict(): void {
-    while (this.#bytes > this.#bytesMax) this.#bytes -= sizeOf(this.entries.pop() as Field);
+    while (this.#bytes > this.#bytesMax) this.#bytes -= sizeOf(this.entries.pop() as HeaderField);
   }
 }
 
@@ -42,32 +42,32 @@ const staticIndexes = new Map(staticTable.map(([name, value], at) => [`${name}\u
 const staticNames = new Map([...staticTable].reverse().map(([name], at) => [name, staticTable.length - at]));
 
 /** Whether a field is added to the dynamic table ('kept'), or sent without indexing because it varies ('passing'). */
-export type Manner = 'kept' | 'passing';
+export type IndexingMode = 'kept' | 'passing';
 
 export class HpackEncoder {
-  readonly #table = new Table();
+  readonly #table = new DynamicTable();
   /** Number of changes to the dynamic table. An encoded block stays valid while this is unchanged. */
   changes = 0;
   #size = TABLE_BYTES_DEFAULT;
   /** The smallest size since the last block, which must be signaled so that the peer evicts the same entries (RFC 7541, 4.2). */
-  #sizeToTell: number | null = null;
+  #pendingSizeUpdate: number | null = null;
 
   /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE, capped at the default size. */
   limit(bytesMax: number): void {
     this.#size = Math.min(TABLE_BYTES_DEFAULT, bytesMax);
     this.#table.resize(this.#size);
-    this.#sizeToTell = Math.min(this.#size, this.#sizeToTell ?? this.#size);
+    this.#pendingSizeUpdate = Math.min(this.#size, this.#pendingSizeUpdate ?? this.#size);
     this.changes++;
   }
 
-  encode(fields: readonly Field[], manner: (name: string) => Manner): Buffer {
+  encode(fields: readonly HeaderField[], indexingMode: (name: string) => IndexingMode): Buffer {
     const bytes: number[] = [];
     const literals: Buffer[] = [];
     const flush = (): void => void (bytes.length > 0 && literals.push(Buffer.from(bytes.splice(0))));
-    if (this.#sizeToTell !== null) {
-      writeInteger(bytes, 0x20, 5, this.#sizeToTell);
-      if (this.#sizeToTell < this.#size) writeInteger(bytes, 0x20, 5, this.#size);
-      this.#sizeToTell = null;
+    if (this.#pendingSizeUpdate !== null) {
+      writeInteger(bytes, 0x20, 5, this.#pendingSizeUpdate);
+      if (this.#pendingSizeUpdate < this.#size) writeInteger(bytes, 0x20, 5, this.#size);
+      this.#pendingSizeUpdate = null;
     }
     for (const field of fields) {
       const [name, value] = field;
@@ -77,7 +77,7 @@ export class HpackEncoder {
         continue;
       }
       // A field that would fill half of the table is not indexed, because it would evict the others.
-      const isKept = manner(name) === 'kept' && sizeOf(field) < TABLE_BYTES_DEFAULT / 2;
+      const isKept = indexingMode(name) === 'kept' && sizeOf(field) < TABLE_BYTES_DEFAULT / 2;
       const nameIndex = staticNames.get(name) ?? 0;
       if (isKept) writeInteger(bytes, 0x40, 6, nameIndex);
       else writeInteger(bytes, 0x00, 4, nameIndex);
@@ -94,7 +94,7 @@ export class HpackEncoder {
     return Buffer.concat(literals);
   }
 
-  #indexOf([name, value]: Field): number | undefined {
+  #indexOf([name, value]: HeaderField): number | undefined {
     const at = this.#table.entries.findIndex((entry) => entry[0] === name && entry[1] === value);
     return at < 0 ? undefined : staticTable.length + 1 + at;
   }
@@ -110,19 +110,19 @@ function writeInteger(bytes: number[], first: number, bits: number, value: numbe
 }
 
 export class HpackDecoder {
-  readonly #table = new Table();
+  readonly #table = new DynamicTable();
   #bytes: Buffer = Buffer.alloc(0);
   #at = 0;
   /** Caches the last block unless it changed the table, because servers often repeat a block. */
-  #knownBlock: Buffer | null = null;
-  #knownFields: readonly Field[] = [];
+  #cachedBlock: Buffer | null = null;
+  #cachedFields: readonly HeaderField[] = [];
 
   /** Returns null for a malformed block, after which the connection is unusable (RFC 9113, 4.3). */
-  decode(block: Buffer): readonly Field[] | null {
-    if (this.#knownBlock?.equals(block) === true) return this.#knownFields;
+  decode(block: Buffer): readonly HeaderField[] | null {
+    if (this.#cachedBlock?.equals(block) === true) return this.#cachedFields;
     this.#bytes = block;
     this.#at = 0;
-    const fields: Field[] = [];
+    const fields: HeaderField[] = [];
     let room = FIELDS_BYTES_MAX;
     let isRepeatable = true;
     while (this.#at < block.length) {
@@ -145,17 +145,17 @@ export class HpackDecoder {
       this.#table.add(field);
       isRepeatable = false;
     }
-    this.#knownBlock = isRepeatable ? Buffer.from(block) : null;
-    this.#knownFields = fields;
+    this.#cachedBlock = isRepeatable ? Buffer.from(block) : null;
+    this.#cachedFields = fields;
     return fields;
   }
 
-  #indexed(): Field | null {
+  #indexed(): HeaderField | null {
     const index = this.#integer(7);
     return index === null || index === 0 ? null : (this.#table.at(index) ?? null);
   }
 
-  #literal(bits: number): Field | null {
+  #literal(bits: number): HeaderField | null {
     const index = this.#integer(bits);
     if (index === null) return null;
     const name = index === 0 ? this.#text() : (this.#table.at(index)?.[0] ?? null);
@@ -178,16 +178,16 @@ export class HpackDecoder {
 
   #text(): string | null {
     if (this.#at >= this.#bytes.length) return null;
-    const isPacked = (this.#bytes[this.#at] as number) >= 0x80;
+    const isHuffman = (this.#bytes[this.#at] as number) >= 0x80;
     const length = this.#integer(7);
     if (length === null || this.#at + length > this.#bytes.length) return null;
     const from = this.#at;
     this.#at += length;
-    return isPacked ? unpack(this.#bytes, from, this.#at) : this.#bytes.toString('latin1', from, this.#at);
+    return isHuffman ? huffmanDecode(this.#bytes, from, this.#at) : this.#bytes.toString('latin1', from, this.#at);
   }
 }
 
-interface Length {
+interface CodeLength {
   /** The first code of this length, and the number of such codes. */
   readonly first: number;
   readonly count: number;
@@ -198,8 +198,8 @@ interface Length {
 const symbols = huffmanBits.map((_, symbol) => symbol).sort((a, b) => (huffmanBits[a] as number) - (huffmanBits[b] as number) || a - b);
 const lengths = lengthsOf();
 
-function lengthsOf(): readonly Length[] {
-  const found: Length[] = [];
+function lengthsOf(): readonly CodeLength[] {
+  const found: CodeLength[] = [];
   let code = 0;
   let offset = 0;
   for (let bits = 0; bits <= 30; bits++) {
@@ -212,8 +212,8 @@ function lengthsOf(): readonly Length[] {
 }
 
 /** Decodes a Huffman string (RFC 7541, 5.2). Returns null for an invalid code or invalid padding. */
-function unpack(bytes: Buffer, from: number, to: number): string | null {
-  const unpacked: number[] = [];
+function huffmanDecode(bytes: Buffer, from: number, to: number): string | null {
+  const decoded: number[] = [];
   let code = 0;
   let bits = 0;
   for (let at = from; at < to; at++) {
@@ -222,12 +222,12 @@ function unpack(bytes: Buffer, from: number, to: number): string | null {
       code = code * 2 + ((byte >> bit) & 1);
       const length = lengths[++bits];
       if (length === undefined) return null;
-      const place = code - length.first;
-      if (place < 0 || place >= length.count) continue;
-      unpacked.push(symbols[length.offset + place] as number);
+      const index = code - length.first;
+      if (index < 0 || index >= length.count) continue;
+      decoded.push(symbols[length.offset + index] as number);
       code = 0;
       bits = 0;
     }
   }
-  return bits > 7 || code !== 2 ** bits - 1 ? null : Buffer.from(unpacked).toString('latin1');
+  return bits > 7 || code !== 2 ** bits - 1 ? null : Buffer.from(decoded).toString('latin1');
 }

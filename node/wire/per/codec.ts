@@ -3,14 +3,14 @@
 // so user input must be validated beforehand.
 
 import { AssertionFailure, unreachable } from '../../base/assert.ts';
-import { type PerFailureKind, Reader, Refusal } from './reader.ts';
-import type { Bits, Fields, Shape, Type } from './schema.ts';
-import { booleanCoder, type Coder, IntegerCoder, nullCoder, oidCoder, unsupportedCoder } from './simple.ts';
+import { PerError, type PerFailureKind, PerReader } from './reader.ts';
+import type { AsnDescriptor, AsnFields, AsnType, BitString } from './schema.ts';
+import { booleanCoder, IntegerCoder, nullCoder, oidCoder, type PerCoder, unsupportedCoder } from './simple.ts';
 import { BitsCoder, ListCoder, OctetsCoder, TextCoder } from './sized.ts';
-import { ChoiceCoder, type Member, OpenCoder, opaqueCoder, SequenceCoder } from './structured.ts';
-import { Writer } from './writer.ts';
+import { ChoiceCoder, OpenCoder, opaqueCoder, type PerMember, SequenceCoder } from './structured.ts';
+import { PerWriter } from './writer.ts';
 
-export { chosen } from './structured.ts';
+export { choiceName } from './structured.ts';
 
 export interface PerFailure {
   readonly kind: PerFailureKind;
@@ -26,57 +26,57 @@ export type PerResult<Value> =
 const MESSAGE_BYTES_MAX = 256 * 1024;
 const PATH_NAMES_MAX = 6;
 
-const coders = new WeakMap<Shape, Coder>();
+const coders = new WeakMap<AsnDescriptor, PerCoder>();
 /** Padding depends on the bit offset at which a value starts, so a constant has up to eight encodings. */
-const constants = new WeakMap<object, { readonly shape: Shape; readonly encodings: Bits[] }>();
-const sharedWriter = new Writer();
+const constants = new WeakMap<object, { readonly shape: AsnDescriptor; readonly encodings: BitString[] }>();
+const sharedWriter = new PerWriter();
 
 /** Encodes a value into a new buffer. */
-export function encodePer<Value>(type: Type<Value>, value: NoInfer<Value>): Uint8Array {
+export function encodePer<Value>(type: AsnType<Value>, value: NoInfer<Value>): Uint8Array {
   sharedWriter.atBit = 0;
   try {
     coderOf(type).write(sharedWriter, value);
   } catch (thrown) {
-    throw thrown instanceof Refusal ? new AssertionFailure(`cannot encode ${detailOf(thrown)}`) : thrown;
+    throw thrown instanceof PerError ? new AssertionFailure(`cannot encode ${detailOf(thrown)}`) : thrown;
   }
   sharedWriter.complete(0);
   return sharedWriter.copy(0);
 }
 
 /** Decodes one value from the start of `bytes`. Another may follow at `byteLength`. The value does not reference `bytes`. */
-export function decodePer<Value>(type: Type<Value>, bytes: Uint8Array): PerResult<Value> {
+export function decodePer<Value>(type: AsnType<Value>, bytes: Uint8Array): PerResult<Value> {
   if (bytes.length > MESSAGE_BYTES_MAX)
     return { ok: false, failure: { kind: 'too-large', detail: `more than ${MESSAGE_BYTES_MAX} bytes` } };
-  const reader = new Reader(bytes);
+  const reader = new PerReader(bytes);
   try {
     reader.need(8);
     const value = coderOf(type).read(reader) as Value;
     return { ok: true, value, byteLength: Math.max((reader.atBit + 7) >> 3, 1) };
   } catch (thrown) {
-    if (!(thrown instanceof Refusal)) throw thrown;
+    if (!(thrown instanceof PerError)) throw thrown;
     return { ok: false, failure: { kind: thrown.kind, detail: detailOf(thrown) } };
   }
 }
 
 /** Marks a SEQUENCE value as immutable. It is encoded once, and its bits are copied into every message that contains it. */
-export function constantPer<Value extends object>(type: Type<Value>, value: NoInfer<Value>): Value {
+export function constantPer<Value extends object>(type: AsnType<Value>, value: NoInfer<Value>): Value {
   constants.set(value, { shape: type.shape, encodings: [] });
   return value;
 }
 
-function detailOf({ path, reason }: Refusal): string {
+function detailOf({ path, reason }: PerError): string {
   return path.length === 0 ? reason : `${path.slice(0, PATH_NAMES_MAX).reverse().join('.')}: ${reason}`;
 }
 
 class SplicingCoder extends SequenceCoder {
-  readonly #shape: Shape;
+  readonly #shape: AsnDescriptor;
 
-  constructor(shape: Shape & { kind: 'sequence' }) {
+  constructor(shape: AsnDescriptor & { kind: 'sequence' }) {
     super(membersOf(shape.root, coderOf), shape.additions && membersOf(shape.additions, openCoderOf));
     this.#shape = shape;
   }
 
-  override write(writer: Writer, value: Record<string, unknown>): void {
+  override write(writer: PerWriter, value: Record<string, unknown>): void {
     const constant = constants.get(value);
     const encodings = constant?.shape === this.#shape ? constant.encodings : undefined;
     const fromBit = writer.atBit;
@@ -89,7 +89,7 @@ class SplicingCoder extends SequenceCoder {
   }
 }
 
-function coderOf({ shape }: Type): Coder {
+function coderOf({ shape }: AsnType): PerCoder {
   let coder = coders.get(shape);
   if (coder === undefined) {
     coder = createCoder(shape);
@@ -98,13 +98,13 @@ function coderOf({ shape }: Type): Coder {
   return coder;
 }
 
-const openCoderOf = (inner: Type): Coder => (inner.shape.kind === 'opaque' ? opaqueCoder : new OpenCoder(coderOf(inner)));
+const openCoderOf = (inner: AsnType): PerCoder => (inner.shape.kind === 'opaque' ? opaqueCoder : new OpenCoder(coderOf(inner)));
 
-function membersOf(fields: Fields, toCoder: (type: Type) => Coder): Member[] {
+function membersOf(fields: AsnFields, toCoder: (type: AsnType) => PerCoder): PerMember[] {
   return Object.entries(fields).map(([name, type]) => ({ name, coder: toCoder(type), isOptional: 'isOptional' in type }));
 }
 
-function createCoder(shape: Shape): Coder {
+function createCoder(shape: AsnDescriptor): PerCoder {
   switch (shape.kind) {
     case 'null':
       return nullCoder;

@@ -6,7 +6,7 @@
 export type PerFailureKind = 'truncated' | 'invalid' | 'unsupported' | 'too-deep' | 'too-large';
 
 /** Not an Error, because a peer can cause thousands per second and a stack trace costs more than decoding a message. */
-export class Refusal {
+export class PerError {
   readonly kind: PerFailureKind;
   readonly reason: string;
   /** Names of the enclosing fields, innermost first. */
@@ -19,7 +19,7 @@ export class Refusal {
 }
 
 /** Values of this length or more are sent in fragments of one to four times this size (11.9.3.8). */
-export const FRAGMENT = 16_384;
+export const FRAGMENT_SIZE = 16_384;
 /** Maximum nesting of sequences, choices and lists, which limits stack use. */
 const DEPTH_MAX = 64;
 /** Limits the allocations per message. Items can take zero bits, so the message length alone is not a limit. */
@@ -35,7 +35,7 @@ export function bytesFor(largest: number): number {
   return count;
 }
 
-export class Reader {
+export class PerReader {
   bytes: Uint8Array;
   atBit = 0;
   /** End of the message, or of the open type being read. Always byte-aligned. */
@@ -50,7 +50,7 @@ export class Reader {
   }
 
   enter(): void {
-    if (++this.depth > DEPTH_MAX) throw new Refusal('too-deep', `nested more than ${DEPTH_MAX} deep`);
+    if (++this.depth > DEPTH_MAX) throw new PerError('too-deep', `nested more than ${DEPTH_MAX} deep`);
     this.countValue();
   }
 
@@ -59,11 +59,11 @@ export class Reader {
   }
 
   countValue(): void {
-    if (--this.#valuesLeft < 0) throw new Refusal('too-large', 'too many items');
+    if (--this.#valuesLeft < 0) throw new PerError('too-large', 'too many items');
   }
 
   need(bitCount: number): void {
-    if (this.atBit + bitCount > this.endBit) throw new Refusal('truncated', 'truncated');
+    if (this.atBit + bitCount > this.endBit) throw new PerError('truncated', 'truncated');
   }
 
   /** Returns the offset of the first skipped bit. */
@@ -108,8 +108,8 @@ export class Reader {
   }
 
   unsigned(byteCount: number): number {
-    if (byteCount === 0) throw new Refusal('invalid', 'a number has zero length');
-    if (byteCount > 6) throw new Refusal('unsupported', 'a number exceeds 48 bits');
+    if (byteCount === 0) throw new PerError('invalid', 'a number has zero length');
+    if (byteCount > 6) throw new PerError('unsupported', 'a number exceeds 48 bits');
     this.align();
     let value = 0;
     for (let index = 0; index < byteCount; index++) value = value * 256 + this.bits(8);
@@ -117,17 +117,17 @@ export class Reader {
   }
 
   /** A constrained whole number from 0 to `largest` (11.5.7). */
-  whole(largest: number): number {
+  constrainedNumber(largest: number): number {
     let value: number;
     if (largest < 255) value = this.bits(bitsFor(largest));
     else if (largest < 65_536) value = this.unsigned(largest === 255 ? 1 : 2);
-    else value = this.unsigned(this.whole(bytesFor(largest) - 1) + 1);
-    if (value > largest) throw new Refusal('invalid', 'out of range');
+    else value = this.unsigned(this.constrainedNumber(bytesFor(largest) - 1) + 1);
+    if (value > largest) throw new PerError('invalid', 'out of range');
     return value;
   }
 
   /** A normally small number (11.6). */
-  small(): number {
+  smallNumber(): number {
     return this.flag() ? this.unsigned(this.length()) : this.bits(6);
   }
 
@@ -137,7 +137,7 @@ export class Reader {
     const first = this.bits(8);
     if (first < 0x80) return first;
     if (first < 0xc0) return ((first & 0x3f) << 8) | this.bits(8);
-    if (first === 0xc0 || first > 0xc4) throw new Refusal('invalid', 'invalid length determinant');
-    return (first & 7) * FRAGMENT;
+    if (first === 0xc0 || first > 0xc4) throw new PerError('invalid', 'invalid length determinant');
+    return (first & 7) * FRAGMENT_SIZE;
   }
 }

@@ -1,72 +1,72 @@
 // PER coders for the primitive types NULL, BOOLEAN, INTEGER and OBJECT IDENTIFIER (ITU-T X.691, clauses 18, 12, 13 and
 // 24). Like all coders, they can write any value that they have read, so a peer's value can be echoed unchecked.
 
-import { bytesFor, type Reader, Refusal } from './reader.ts';
-import type { Range } from './schema.ts';
-import type { Writer } from './writer.ts';
+import { bytesFor, PerError, type PerReader } from './reader.ts';
+import type { AsnRange } from './schema.ts';
+import type { PerWriter } from './writer.ts';
 
 /** Both methods throw a `PerError`. */
-export interface Coder<Value = unknown> {
-  read(reader: Reader): Value;
-  write(writer: Writer, value: Value): void;
+export interface PerCoder<Value = unknown> {
+  read(reader: PerReader): Value;
+  write(writer: PerWriter, value: Value): void;
 }
 
-export const nullCoder: Coder<null> = { read: () => null, write: () => undefined };
-export const booleanCoder: Coder<boolean> = { read: (reader) => reader.flag(), write: (writer, value) => writer.flag(value) };
+export const nullCoder: PerCoder<null> = { read: () => null, write: () => undefined };
+export const booleanCoder: PerCoder<boolean> = { read: (reader) => reader.flag(), write: (writer, value) => writer.flag(value) };
 
-function refuse(): never {
-  throw new Refusal('unsupported', 'not supported');
+function throwUnsupported(): never {
+  throw new PerError('unsupported', 'not supported');
 }
 
-export const unsupportedCoder: Coder = { read: refuse, write: refuse };
+export const unsupportedCoder: PerCoder = { read: throwUnsupported, write: throwUnsupported };
 
 /** Writes the extension bit of an extensible range, and returns whether `value` is within the range. */
-export function writeIsInside(writer: Writer, { min, max, isExtensible }: Range, value: number, what: string): boolean {
+export function writeIsInside(writer: PerWriter, { min, max, isExtensible }: AsnRange, value: number, what: string): boolean {
   const isInside = value >= min && value <= max;
   if (isExtensible) writer.flag(!isInside);
-  else if (!isInside) throw new Refusal('invalid', `${what} ${value} is outside ${min}..${max}`);
+  else if (!isInside) throw new PerError('invalid', `${what} ${value} is outside ${min}..${max}`);
   return isInside;
 }
 
-export class IntegerCoder implements Coder<number> {
-  readonly #range: Range;
+export class IntegerCoder implements PerCoder<number> {
+  readonly #range: AsnRange;
 
-  constructor(range: Range) {
+  constructor(range: AsnRange) {
     this.#range = range;
   }
 
-  read(reader: Reader): number {
+  read(reader: PerReader): number {
     const { min, max, isExtensible } = this.#range;
     if ((isExtensible && reader.flag()) || min === -Infinity) {
       const byteCount = reader.length();
       const value = reader.unsigned(byteCount);
       return value * 2 < 256 ** byteCount ? value : value - 256 ** byteCount;
     }
-    return min + (max === Infinity ? reader.unsigned(reader.length()) : reader.whole(max - min));
+    return min + (max === Infinity ? reader.unsigned(reader.length()) : reader.constrainedNumber(max - min));
   }
 
-  write(writer: Writer, value: number): void {
-    if (!Number.isSafeInteger(value)) throw new Refusal('invalid', `${value} is not an integer`);
+  write(writer: PerWriter, value: number): void {
+    if (!Number.isSafeInteger(value)) throw new PerError('invalid', `${value} is not an integer`);
     const { min, max } = this.#range;
     const isSigned = !writeIsInside(writer, this.#range, value, 'value') || min === -Infinity;
     if (isSigned) writer.numberWithLength(value, bytesFor(2 * (value < 0 ? -value - 1 : value)));
     else if (max === Infinity) writer.numberWithLength(value - min);
-    else writer.whole(value - min, max - min);
+    else writer.constrainedNumber(value - min, max - min);
   }
 }
 
 /** Decoding an arc takes quadratic time. An arc that holds a UUID has 19 bytes. */
 const OID_BYTES_MAX = 127;
 /** Cache size. The same few identifiers occur in every message. */
-const OIDS_REMEMBERED_MAX = 256;
+const OID_CACHE_SIZE_MAX = 256;
 
-function remembering(convert: (from: string) => string): (from: string) => string {
+function memoize(convert: (from: string) => string): (from: string) => string {
   const known = new Map<string, string>();
   return (from) => {
     let to = known.get(from);
     if (to === undefined) {
       to = convert(from);
-      if (known.size === OIDS_REMEMBERED_MAX) known.clear();
+      if (known.size === OID_CACHE_SIZE_MAX) known.clear();
       known.set(from, to);
     }
     return to;
@@ -74,8 +74,8 @@ function remembering(convert: (from: string) => string): (from: string) => strin
 }
 
 /** `contents` is the X.690 (8.19) encoding, one character per byte. Peers send it empty for an unset identifier. */
-const dottedOf = remembering((contents) => {
-  if (contents.charCodeAt(contents.length - 1) >= 0x80) throw new Refusal('invalid', 'an object identifier ends inside an arc');
+const dottedOf = memoize((contents) => {
+  if (contents.charCodeAt(contents.length - 1) >= 0x80) throw new PerError('invalid', 'an object identifier ends inside an arc');
   const arcs: bigint[] = [];
   let arc = 0n;
   for (let index = 0; index < contents.length; index++) {
@@ -94,17 +94,17 @@ function contentsOfArc(arc: bigint, more = 0): string {
   return (arc > 0x7fn ? contentsOfArc(arc >> 7n, 0x80) : '') + String.fromCharCode(Number(arc & 0x7fn) | more);
 }
 
-const contentsOf = remembering((dotted) => {
+const contentsOf = memoize((dotted) => {
   if (dotted === '') return '';
-  if (!/^([01]\.[1-3]?\d|2\.\d+)(\.\d+)*$/.test(dotted)) throw new Refusal('invalid', `${dotted} is not an object identifier`);
+  if (!/^([01]\.[1-3]?\d|2\.\d+)(\.\d+)*$/.test(dotted)) throw new PerError('invalid', `${dotted} is not an object identifier`);
   const [first = 0n, second = 0n, ...rest] = dotted.split('.').map(BigInt);
   return [first * 40n + second, ...rest].map((arc) => contentsOfArc(arc)).join('');
 });
 
-export const oidCoder: Coder<string> = {
+export const oidCoder: PerCoder<string> = {
   read(reader) {
     const byteCount = reader.length();
-    if (byteCount > OID_BYTES_MAX) throw new Refusal('too-large', `an object identifier of ${byteCount} bytes`);
+    if (byteCount > OID_BYTES_MAX) throw new PerError('too-large', `an object identifier of ${byteCount} bytes`);
     const codes: number[] = [];
     while (codes.length < byteCount) codes.push(reader.bits(8));
     return dottedOf(String.fromCharCode(...codes));

@@ -1,61 +1,61 @@
 // PER coders for the sized types: bit, octet and character strings, and lists (ITU-T X.691, clauses 16, 17, 30 and 20).
 // They share the length encoding and fragmentation (11.9), and differ in their items and alignment.
 
-import { bitsFor, FRAGMENT, type Reader, Refusal } from './reader.ts';
-import type { Bits, Range } from './schema.ts';
-import { type Coder, writeIsInside } from './simple.ts';
-import type { Writer } from './writer.ts';
+import { bitsFor, FRAGMENT_SIZE, PerError, type PerReader } from './reader.ts';
+import type { AsnRange, BitString } from './schema.ts';
+import { type PerCoder, writeIsInside } from './simple.ts';
+import type { PerWriter } from './writer.ts';
 
 /** A size with a larger upper bound is encoded as unconstrained. */
 const CONSTRAINED_MAX = 65_535;
 
-abstract class SizedCoder<Value> implements Coder<Value> {
-  readonly #range: Range;
+abstract class SizedCoder<Value> implements PerCoder<Value> {
+  readonly #range: AsnRange;
   readonly #isAligned: boolean;
 
-  constructor(range: Range, isAligned: boolean) {
+  constructor(range: AsnRange, isAligned: boolean) {
     this.#range = range;
     this.#isAligned = isAligned;
   }
 
   protected abstract sizeOf(value: Value): number;
-  protected abstract readItems(reader: Reader, count: number): Value;
-  protected abstract writeItems(writer: Writer, value: Value, from: number, count: number): void;
+  protected abstract readItems(reader: PerReader, count: number): Value;
+  protected abstract writeItems(writer: PerWriter, value: Value, from: number, count: number): void;
   protected abstract join(first: Value, second: Value): Value;
 
-  read(reader: Reader): Value {
+  read(reader: PerReader): Value {
     const { min, max, isExtensible } = this.#range;
-    if (isExtensible && reader.flag()) return this.#readPieces(reader, 0, Infinity);
-    if (max > CONSTRAINED_MAX) return this.#readPieces(reader, min, max);
-    const count = min + reader.whole(max - min);
+    if (isExtensible && reader.flag()) return this.#readFragments(reader, 0, Infinity);
+    if (max > CONSTRAINED_MAX) return this.#readFragments(reader, min, max);
+    const count = min + reader.constrainedNumber(max - min);
     if (this.#isAligned && count > 0) reader.align();
     return this.readItems(reader, count);
   }
 
-  write(writer: Writer, value: Value): void {
+  write(writer: PerWriter, value: Value): void {
     const { min, max } = this.#range;
     const size = this.sizeOf(value);
     if (writeIsInside(writer, this.#range, size, 'size') && max <= CONSTRAINED_MAX) {
-      writer.whole(size - min, max - min);
+      writer.constrainedNumber(size - min, max - min);
       if (this.#isAligned && size > 0) writer.align();
       this.writeItems(writer, value, 0, size);
       return;
     }
-    for (let from = 0, count = FRAGMENT; count >= FRAGMENT; from += count) {
+    for (let from = 0, count = FRAGMENT_SIZE; count >= FRAGMENT_SIZE; from += count) {
       count = writer.length(size - from);
       this.writeItems(writer, value, from, count);
     }
   }
 
-  #readPieces(reader: Reader, min: number, max: number): Value {
+  #readFragments(reader: PerReader, min: number, max: number): Value {
     let count = reader.length();
     let value = this.readItems(reader, count);
-    while (count >= FRAGMENT) {
+    while (count >= FRAGMENT_SIZE) {
       count = reader.length();
       value = this.join(value, this.readItems(reader, count));
     }
     const size = this.sizeOf(value);
-    if (size < min || size > max) throw new Refusal('invalid', `size ${size} is outside ${min}..${max}`);
+    if (size < min || size > max) throw new PerError('invalid', `size ${size} is outside ${min}..${max}`);
     return value;
   }
 }
@@ -63,7 +63,7 @@ abstract class SizedCoder<Value> implements Coder<Value> {
 const joinBytes = (first: Uint8Array, second: Uint8Array): Uint8Array => new Uint8Array(Buffer.concat([first, second]));
 
 export class OctetsCoder extends SizedCoder<Uint8Array> {
-  constructor(range: Range) {
+  constructor(range: AsnRange) {
     super(range, range.min !== range.max || range.max > 2);
   }
 
@@ -71,11 +71,11 @@ export class OctetsCoder extends SizedCoder<Uint8Array> {
     return value.length;
   }
 
-  protected readItems(reader: Reader, count: number): Uint8Array {
+  protected readItems(reader: PerReader, count: number): Uint8Array {
     return reader.field(count * 8);
   }
 
-  protected writeItems(writer: Writer, value: Uint8Array, from: number, count: number): void {
+  protected writeItems(writer: PerWriter, value: Uint8Array, from: number, count: number): void {
     writer.field(value, from, count * 8);
   }
 
@@ -84,24 +84,24 @@ export class OctetsCoder extends SizedCoder<Uint8Array> {
   }
 }
 
-export class BitsCoder extends SizedCoder<Bits> {
-  constructor(range: Range) {
+export class BitsCoder extends SizedCoder<BitString> {
+  constructor(range: AsnRange) {
     super(range, range.min !== range.max || range.max > 16);
   }
 
-  protected sizeOf(value: Bits): number {
+  protected sizeOf(value: BitString): number {
     return value.bitCount;
   }
 
-  protected readItems(reader: Reader, bitCount: number): Bits {
+  protected readItems(reader: PerReader, bitCount: number): BitString {
     return { bytes: reader.field(bitCount), bitCount };
   }
 
-  protected writeItems(writer: Writer, value: Bits, from: number, count: number): void {
+  protected writeItems(writer: PerWriter, value: BitString, from: number, count: number): void {
     writer.field(value.bytes, from >> 3, count);
   }
 
-  protected join(first: Bits, second: Bits): Bits {
+  protected join(first: BitString, second: BitString): BitString {
     return { bytes: joinBytes(first.bytes, second.bytes), bitCount: first.bitCount + second.bitCount };
   }
 }
@@ -112,9 +112,9 @@ export class TextCoder extends SizedCoder<string> {
   /** In ascending order. */
   readonly #permitted: readonly number[] | undefined;
   /** Characters are encoded by their index in the alphabet if their codes do not fit (30.5.4). */
-  readonly #byPlace: readonly number[] | undefined;
+  readonly #byIndex: readonly number[] | undefined;
 
-  constructor(range: Range, codeMax: number, alphabet: string | undefined) {
+  constructor(range: AsnRange, codeMax: number, alphabet: string | undefined) {
     const permitted = alphabet
       ?.split('')
       .sort()
@@ -125,28 +125,28 @@ export class TextCoder extends SizedCoder<string> {
     this.#codeMax = codeMax;
     this.#characterBits = characterBits;
     this.#permitted = permitted;
-    this.#byPlace = permitted?.some((code) => bitsFor(code) > characterBits) ? permitted : undefined;
+    this.#byIndex = permitted?.some((code) => bitsFor(code) > characterBits) ? permitted : undefined;
   }
 
   protected sizeOf(value: string): number {
     return value.length;
   }
 
-  protected readItems(reader: Reader, count: number): string {
+  protected readItems(reader: PerReader, count: number): string {
     reader.need(count * this.#characterBits);
     // Joined at the end, because a string built with `+=` stays a rope for as long as a call retains it.
     const characters: string[] = [];
     while (characters.length < count) {
       const sent = reader.bits(this.#characterBits);
-      characters.push(String.fromCharCode(this.#checked(this.#byPlace ? this.#byPlace[sent] : sent)));
+      characters.push(String.fromCharCode(this.#checked(this.#byIndex ? this.#byIndex[sent] : sent)));
     }
     return characters.join('');
   }
 
-  protected writeItems(writer: Writer, value: string, from: number, count: number): void {
+  protected writeItems(writer: PerWriter, value: string, from: number, count: number): void {
     for (let index = from; index < from + count; index++) {
       const code = this.#checked(value.charCodeAt(index));
-      writer.bits(this.#byPlace ? this.#byPlace.indexOf(code) : code, this.#characterBits);
+      writer.bits(this.#byIndex ? this.#byIndex.indexOf(code) : code, this.#characterBits);
     }
   }
 
@@ -156,14 +156,14 @@ export class TextCoder extends SizedCoder<string> {
 
   #checked(code: number | undefined): number {
     if (code !== undefined && (this.#permitted ? this.#permitted.includes(code) : code <= this.#codeMax)) return code;
-    throw new Refusal('invalid', 'a character outside the alphabet');
+    throw new PerError('invalid', 'a character outside the alphabet');
   }
 }
 
 export class ListCoder extends SizedCoder<readonly unknown[]> {
-  readonly #item: Coder;
+  readonly #item: PerCoder;
 
-  constructor(range: Range, item: Coder) {
+  constructor(range: AsnRange, item: PerCoder) {
     super(range, false);
     this.#item = item;
   }
@@ -172,7 +172,7 @@ export class ListCoder extends SizedCoder<readonly unknown[]> {
     return value.length;
   }
 
-  protected readItems(reader: Reader, count: number): unknown[] {
+  protected readItems(reader: PerReader, count: number): unknown[] {
     reader.enter();
     const items: unknown[] = [];
     while (items.length < count) {
@@ -183,7 +183,7 @@ export class ListCoder extends SizedCoder<readonly unknown[]> {
     return items;
   }
 
-  protected writeItems(writer: Writer, value: readonly unknown[], from: number, count: number): void {
+  protected writeItems(writer: PerWriter, value: readonly unknown[], from: number, count: number): void {
     for (let index = from; index < from + count; index++) this.#item.write(writer, value[index]);
   }
 

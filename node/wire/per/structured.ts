@@ -1,16 +1,16 @@
 // PER coders for SEQUENCE, CHOICE and open types (ITU-T X.691, clauses 19, 23 and 11.2). Extension additions are
 // length-prefixed, so one that is unknown or has unsupported content is kept as bytes and re-encoded in place.
 
-import { FRAGMENT, type Reader, Refusal } from './reader.ts';
+import { FRAGMENT_SIZE, PerError, type PerReader } from './reader.ts';
 import type { OtherVersion, UnknownExtension } from './schema.ts';
-import type { Coder } from './simple.ts';
+import type { PerCoder } from './simple.ts';
 import { OctetsCoder } from './sized.ts';
-import type { Writer } from './writer.ts';
+import type { PerWriter } from './writer.ts';
 
-export interface Member {
+export interface PerMember {
   readonly name: string;
   /** For an addition, the coder of the enclosing open type. */
-  readonly coder: Coder;
+  readonly coder: PerCoder;
   readonly isOptional: boolean;
 }
 
@@ -20,18 +20,18 @@ type Choice = Record<string, unknown> & { unknownExtension?: UnknownExtension };
 /** An open type that is not decoded. */
 export const opaqueCoder = new OctetsCoder({ min: 0, max: Infinity });
 
-export class OpenCoder implements Coder {
-  readonly #inner: Coder;
+export class OpenCoder implements PerCoder {
+  readonly #inner: PerCoder;
 
-  constructor(inner: Coder) {
+  constructor(inner: PerCoder) {
     this.#inner = inner;
   }
 
-  read(reader: Reader): unknown {
+  read(reader: PerReader): unknown {
     const { bytes, atBit, endBit } = reader;
     const byteCount = reader.length();
     let fromBit = 0;
-    if (byteCount < FRAGMENT) {
+    if (byteCount < FRAGMENT_SIZE) {
       fromBit = reader.skip(byteCount * 8);
       reader.endBit = reader.atBit;
     } else {
@@ -51,7 +51,7 @@ export class OpenCoder implements Coder {
   }
 
   /** Writes in place after a one-byte length, and moves the encoding if the length needs more bytes. */
-  write(writer: Writer, value: unknown): void {
+  write(writer: PerWriter, value: unknown): void {
     writer.align();
     const lengthAt = writer.reserve(8) >> 3;
     this.#inner.write(writer, value);
@@ -66,11 +66,11 @@ export class OpenCoder implements Coder {
 }
 
 function within(name: string, thrown: unknown): unknown {
-  if (thrown instanceof Refusal) thrown.path.push(name);
+  if (thrown instanceof PerError) thrown.path.push(name);
   return thrown;
 }
 
-function readMember(reader: Reader, { name, coder }: Member, into: Record<string, unknown>): void {
+function readMember(reader: PerReader, { name, coder }: PerMember, into: Record<string, unknown>): void {
   try {
     into[name] = coder.read(reader);
   } catch (thrown) {
@@ -78,7 +78,7 @@ function readMember(reader: Reader, { name, coder }: Member, into: Record<string
   }
 }
 
-function writeMember(writer: Writer, { name, coder }: Member, value: unknown): void {
+function writeMember(writer: PerWriter, { name, coder }: PerMember, value: unknown): void {
   try {
     coder.write(writer, value);
   } catch (thrown) {
@@ -87,14 +87,14 @@ function writeMember(writer: Writer, { name, coder }: Member, value: unknown): v
 }
 
 /** Returns false, with the reader's position restored, if the addition must be kept as bytes. */
-function maybeReadAddition(reader: Reader, member: Member | undefined, into: Record<string, unknown>): boolean {
+function tryReadAddition(reader: PerReader, member: PerMember | undefined, into: Record<string, unknown>): boolean {
   if (member === undefined) return false;
   const { atBit, depth } = reader;
   try {
     readMember(reader, member, into);
     return true;
   } catch (thrown) {
-    if (!(thrown instanceof Refusal) || thrown.kind !== 'unsupported') throw thrown;
+    if (!(thrown instanceof PerError) || thrown.kind !== 'unsupported') throw thrown;
     reader.atBit = atBit;
     reader.depth = depth;
     return false;
@@ -104,18 +104,18 @@ function maybeReadAddition(reader: Reader, member: Member | undefined, into: Rec
 /** The longest H.323 sequence has about thirty. */
 const ADDITIONS_MAX = 256;
 
-export class SequenceCoder implements Coder<Sequence> {
-  readonly #root: readonly Member[];
-  readonly #additions: readonly Member[] | undefined;
+export class SequenceCoder implements PerCoder<Sequence> {
+  readonly #root: readonly PerMember[];
+  readonly #additions: readonly PerMember[] | undefined;
   readonly #optionalCount: number;
 
-  constructor(root: readonly Member[], additions: readonly Member[] | undefined) {
+  constructor(root: readonly PerMember[], additions: readonly PerMember[] | undefined) {
     this.#root = root;
     this.#additions = additions;
     this.#optionalCount = root.filter((member) => member.isOptional).length;
   }
 
-  read(reader: Reader): Sequence {
+  read(reader: PerReader): Sequence {
     reader.enter();
     const value: Sequence = {};
     const additions = this.#additions;
@@ -127,7 +127,7 @@ export class SequenceCoder implements Coder<Sequence> {
     return value;
   }
 
-  write(writer: Writer, value: Sequence): void {
+  write(writer: PerWriter, value: Sequence): void {
     const additions = this.#additions;
     const extensionBit = writer.reserve(additions ? 1 : 0);
     let presenceBit = writer.reserve(this.#optionalCount);
@@ -136,27 +136,27 @@ export class SequenceCoder implements Coder<Sequence> {
       if (field !== undefined) {
         if (member.isOptional) writer.set(presenceBit);
         writeMember(writer, member, field);
-      } else if (!member.isOptional) throw new Refusal('invalid', `${member.name} is missing`);
+      } else if (!member.isOptional) throw new PerError('invalid', `${member.name} is missing`);
       if (member.isOptional) presenceBit++;
     }
     if (additions && maybeWriteAdditions(writer, additions, value)) writer.set(extensionBit);
   }
 }
 
-function readAdditions(reader: Reader, additions: readonly Member[], into: Sequence): void {
+function readAdditions(reader: PerReader, additions: readonly PerMember[], into: Sequence): void {
   const additionCount = reader.flag() ? reader.length() : reader.bits(6) + 1;
-  if (additionCount === 0 || additionCount > ADDITIONS_MAX) throw new Refusal('invalid', `${additionCount} additions`);
+  if (additionCount === 0 || additionCount > ADDITIONS_MAX) throw new PerError('invalid', `${additionCount} additions`);
   const presenceBit = reader.skip(additionCount);
   const unknown: UnknownExtension[] = [];
   for (let index = 0; index < additionCount; index++) {
     if (!reader.isSet(presenceBit + index)) continue;
     reader.countValue();
-    if (!maybeReadAddition(reader, additions[index], into)) unknown.push({ index, bytes: opaqueCoder.read(reader) });
+    if (!tryReadAddition(reader, additions[index], into)) unknown.push({ index, bytes: opaqueCoder.read(reader) });
   }
   if (additionCount !== additions.length || unknown.length > 0) into.otherVersion = { additionCount, unknown };
 }
 
-function maybeWriteAdditions(writer: Writer, additions: readonly Member[], value: Sequence): boolean {
+function maybeWriteAdditions(writer: PerWriter, additions: readonly PerMember[], value: Sequence): boolean {
   const { otherVersion } = value;
   const usedCount = additions.findLastIndex((member) => value[member.name] !== undefined) + 1;
   if (usedCount === 0 && otherVersion === undefined) return false;
@@ -178,52 +178,52 @@ function maybeWriteAdditions(writer: Writer, additions: readonly Member[], value
 }
 
 /** Returns the name of a CHOICE value's alternative, or `unknownExtension` for an unknown one. */
-export function chosen<Value extends object>(value: Value): keyof Value & string {
+export function choiceName<Value extends object>(value: Value): keyof Value & string {
   for (const name in value) if (value[name] !== undefined) return name;
-  throw new Refusal('invalid', 'no alternative is chosen');
+  throw new PerError('invalid', 'no alternative is chosen');
 }
 
-export class ChoiceCoder implements Coder<Choice> {
+export class ChoiceCoder implements PerCoder<Choice> {
   /** The root alternatives, followed by the additions. */
-  readonly #members: readonly Member[];
+  readonly #members: readonly PerMember[];
   readonly #indexes: ReadonlyMap<string, number>;
   readonly #rootCount: number;
   readonly #isExtensible: boolean;
 
-  constructor(root: readonly Member[], additions: readonly Member[] | undefined) {
+  constructor(root: readonly PerMember[], additions: readonly PerMember[] | undefined) {
     this.#members = root.concat(additions ?? []);
     this.#indexes = new Map(this.#members.map(({ name }, index) => [name, index]));
     this.#rootCount = root.length;
     this.#isExtensible = additions !== undefined;
   }
 
-  read(reader: Reader): Choice {
+  read(reader: PerReader): Choice {
     reader.enter();
     const value: Choice = {};
     if (this.#isExtensible && reader.flag()) {
-      const index = reader.small();
-      const isKnown = maybeReadAddition(reader, this.#members[this.#rootCount + index], value);
+      const index = reader.smallNumber();
+      const isKnown = tryReadAddition(reader, this.#members[this.#rootCount + index], value);
       if (!isKnown) value.unknownExtension = { index, bytes: opaqueCoder.read(reader) };
-    } else readMember(reader, this.#members[reader.whole(this.#rootCount - 1)] as Member, value);
+    } else readMember(reader, this.#members[reader.constrainedNumber(this.#rootCount - 1)] as PerMember, value);
     reader.leave();
     return value;
   }
 
-  write(writer: Writer, value: Choice): void {
-    const name = chosen(value);
+  write(writer: PerWriter, value: Choice): void {
+    const name = choiceName(value);
     const index = this.#indexes.get(name);
     if (index !== undefined) {
       this.#writeIndex(writer, index);
-      writeMember(writer, this.#members[index] as Member, value[name]);
+      writeMember(writer, this.#members[index] as PerMember, value[name]);
     } else if (this.#isExtensible && value.unknownExtension) {
       this.#writeIndex(writer, this.#rootCount + value.unknownExtension.index);
       opaqueCoder.write(writer, value.unknownExtension.bytes);
-    } else throw new Refusal('invalid', `${name} is not an alternative of this choice`);
+    } else throw new PerError('invalid', `${name} is not an alternative of this choice`);
   }
 
-  #writeIndex(writer: Writer, index: number): void {
+  #writeIndex(writer: PerWriter, index: number): void {
     if (this.#isExtensible) writer.flag(index >= this.#rootCount);
-    if (index < this.#rootCount) writer.whole(index, this.#rootCount - 1);
-    else writer.small(index - this.#rootCount);
+    if (index < this.#rootCount) writer.constrainedNumber(index, this.#rootCount - 1);
+    else writer.smallNumber(index - this.#rootCount);
   }
 }

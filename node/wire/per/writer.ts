@@ -2,10 +2,10 @@
 // reused for many messages. A byte is cleared when its first bit is written, so padding is zero without clearing
 // between messages.
 
-import { bitsFor, bytesFor, FRAGMENT } from './reader.ts';
-import type { Bits } from './schema.ts';
+import { bitsFor, bytesFor, FRAGMENT_SIZE } from './reader.ts';
+import type { BitString } from './schema.ts';
 
-export class Writer {
+export class PerWriter {
   atBit = 0;
   #bytes = new Uint8Array(2048);
 
@@ -65,17 +65,17 @@ export class Writer {
   }
 
   /** A constrained whole number from 0 to `largest` (11.5.7). */
-  whole(value: number, largest: number): void {
+  constrainedNumber(value: number, largest: number): void {
     if (largest < 255) this.bits(value, bitsFor(largest));
     else if (largest < 65_536) this.number(value, largest === 255 ? 1 : 2);
     else {
-      this.whole(bytesFor(value) - 1, bytesFor(largest) - 1);
+      this.constrainedNumber(bytesFor(value) - 1, bytesFor(largest) - 1);
       this.number(value, bytesFor(value));
     }
   }
 
   /** A normally small number (11.6). */
-  small(value: number): void {
+  smallNumber(value: number): void {
     this.flag(value > 63);
     if (value > 63) this.numberWithLength(value);
     else this.bits(value, 6);
@@ -87,11 +87,11 @@ export class Writer {
    */
   length(count: number): number {
     this.align();
-    const fragments = Math.min(Math.floor(count / FRAGMENT), 4);
+    const fragments = Math.min(Math.floor(count / FRAGMENT_SIZE), 4);
     if (fragments > 0) this.bits(0xc0 | fragments, 8);
     else if (count < 0x80) this.bits(count, 8);
     else this.bits(0x8000 | count, 16);
-    return fragments > 0 ? fragments * FRAGMENT : count;
+    return fragments > 0 ? fragments * FRAGMENT_SIZE : count;
   }
 
   /** Pads an encoding that began at `fromByte` to whole bytes, at least one (11.1). Returns its length. */
@@ -110,14 +110,14 @@ export class Writer {
   }
 
   /** Returns the bits written since `fromBit`, preceded by zeros for the earlier bits of the first byte. */
-  since(fromBit: number): Bits {
+  since(fromBit: number): BitString {
     const bytes = this.copy(fromBit >> 3);
     bytes[0] = (bytes[0] ?? 0) & (0xff >> (fromBit & 7));
     return { bytes, bitCount: this.atBit - (fromBit & ~7) };
   }
 
   /** Writes a result of `since` at the same bit offset within a byte. */
-  repeat({ bytes, bitCount }: Bits): void {
+  repeat({ bytes, bitCount }: BitString): void {
     const at = this.atBit >> 3;
     const before = (this.atBit & 7) === 0 ? 0 : (this.#bytes[at] as number);
     this.#withRoom(bytes.length).set(bytes, at);

@@ -4,11 +4,11 @@
 import { BitReader } from './bits.ts';
 import { AV1_KEY, AV1_REPEAT, AV1_SEQUENCE } from './grey-frames.ts';
 import { byHeight, zeroFilled } from './still.ts';
-import type { PictureFormat } from './types.ts';
+import type { VideoPayloadFormat } from './types.ts';
 
 // The aggregation header: Z, Y, the position of W, and N.
-const CONTINUES = 0x80;
-const GOES_ON = 0x40;
+const IS_CONTINUATION = 0x80;
+const WILL_CONTINUE = 0x40;
 const COUNT_SHIFT = 4;
 const NEW_SEQUENCE = 0x08;
 
@@ -71,7 +71,7 @@ function sequenceHeight(reader: BitReader): number {
 
 function keyHeight(bytes: Uint8Array, start: number, end: number): number {
   const first = bytes[start] as number;
-  if (start >= end || (first & (CONTINUES | NEW_SEQUENCE)) !== NEW_SEQUENCE) return -1;
+  if (start >= end || (first & (IS_CONTINUATION | NEW_SEQUENCE)) !== NEW_SEQUENCE) return -1;
   const count = (first >> COUNT_SHIFT) & 3;
   const reader = new BitReader(bytes.subarray(start + 1, end));
   // Some senders put a temporal delimiter first. If the elements are counted, the last one has no length field.
@@ -88,14 +88,14 @@ function keyHeight(bytes: Uint8Array, start: number, end: number): number {
   }
 }
 
-export const av1: PictureFormat = {
+export const av1: VideoPayloadFormat = {
   fmtp: 'level-idx=5;profile=0;tier=0',
   ...zeroFilled({
     descriptorBytes: 1,
     contentOf: ({ sinceKey, height }) => (sinceKey === 0 ? KEY : REPEAT)[height],
     writeDescriptor(picture, isFirst, isLast, into, at) {
       const elements = isFirst && picture.sinceKey === 0 ? (2 << COUNT_SHIFT) | NEW_SEQUENCE : 1 << COUNT_SHIFT;
-      into[at] = (isFirst ? 0 : CONTINUES) | (isLast ? 0 : GOES_ON) | elements;
+      into[at] = (isFirst ? 0 : IS_CONTINUATION) | (isLast ? 0 : WILL_CONTINUE) | elements;
     },
   }),
   keyHeight,

@@ -3,8 +3,8 @@
 // or L1T3 templates. The resolution is omitted, so that the descriptor fits in a 16-byte one-byte header extension.
 
 import { BitWriter } from './bits.ts';
-import { copy, sinceBase } from './still.ts';
-import type { Picture } from './types.ts';
+import { copyBytes, sinceBase } from './still.ts';
+import type { VideoFrameInfo } from './types.ts';
 
 /** Decode target indications, in code order: not present, discardable, switch. */
 const INDICATIONS = '-DS';
@@ -51,7 +51,7 @@ const L1T3 = structureOf(3, [
 const TEMPLATE_SINCE_BASE = [1, 3, 2, 4];
 
 /** Writes the descriptor for packet `index` of `count`: 3 bytes, or up to 16 at the start of a keyframe. Returns the end offset. */
-export function writeDependencies(picture: Picture, index: number, count: number, into: Uint8Array, at: number): number {
+export function writeDependencies(picture: VideoFrameInfo, index: number, count: number, into: Uint8Array, at: number): number {
   const isKey = picture.sinceKey === 0;
   const template = isKey ? 0 : (TEMPLATE_SINCE_BASE[sinceBase(picture)] as number);
   into[at] = (index === 0 ? 0x80 : 0) | (index === count - 1 ? 0x40 : 0) | template;
@@ -59,5 +59,5 @@ export function writeDependencies(picture: Picture, index: number, count: number
   into[at + 2] = picture.number;
   if (!isKey || index > 0) return at + 3;
   const structure = picture.isLayered ? L1T3 : L1T1;
-  return copy(structure, 0, structure.length, into, at + 3);
+  return copyBytes(structure, 0, structure.length, into, at + 3);
 }

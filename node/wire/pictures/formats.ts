@@ -2,8 +2,8 @@
 
 import { av1 } from './av1.ts';
 import { h264 } from './h264.ts';
-import type { PictureFormat, VideoCodec } from './types.ts';
+import type { RtcVideoCodec, VideoPayloadFormat } from './types.ts';
 import { vp8 } from './vp8.ts';
 import { vp9 } from './vp9.ts';
 
-export const PICTURE_FORMATS: Readonly<Record<VideoCodec, PictureFormat>> = { VP8: vp8, VP9: vp9, H264: h264, AV1: av1 };
+export const VIDEO_PAYLOAD_FORMATS: Readonly<Record<RtcVideoCodec, VideoPayloadFormat>> = { VP8: vp8, VP9: vp9, H264: h264, AV1: av1 };

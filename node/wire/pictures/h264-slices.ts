@@ -3,12 +3,12 @@
 // both single NAL unit mode, which every receiver supports (H.241), and non-interleaved mode.
 
 import type { BitWriter } from './bits.ts';
-import { greyBlocks, keyHeader, PICTURE_PARAMETERS, repeatHeader, sequenceParameters } from './h264-units.ts';
+import { grayBlocks, keyHeader, PICTURE_PARAMETERS, repeatHeader, sequenceParameters } from './h264-units.ts';
 import { macroblockCount } from './still.ts';
-import type { PictureHeight } from './types.ts';
+import type { FrameHeight } from './types.ts';
 
 export interface SlicedFrame {
-  readonly height: PictureHeight;
+  readonly height: FrameHeight;
   /** Frames since the last keyframe, or 0 for a keyframe. */
   readonly sinceKey: number;
   /** Target size of all NAL units, including their overhead. The result is larger if the bare image needs more. */
@@ -28,7 +28,7 @@ const SLICE_BYTES_MAX = 12;
 /** mb_type I_PCM, in I and in P slices. */
 const RAW_TYPE = { key: 25, repeat: 30 };
 /** Level 3.1 requires a compression ratio of at least 4 (Table A-1, MinCR). */
-const RAW_SHARE_MAX = 0.24;
+const RAW_FRACTION_MAX = 0.24;
 const FILLER = 12;
 const FILLER_BYTES_MIN = 2;
 
@@ -37,15 +37,15 @@ export function slicedFrame(frame: SlicedFrame): Uint8Array[] {
   const { height, sinceKey, bytes, isExact, unitBytesMax, overheadBytes } = frame;
   const blocks = macroblockCount(height);
   const units = sinceKey === 0 ? [sequenceParameters(height), PICTURE_PARAMETERS] : [];
-  const greyBytes = sinceKey === 0 ? blocks : 0;
+  const grayBytes = sinceKey === 0 ? blocks : 0;
   const bytesLeft = (): number => units.reduce((left, { length }) => left - length - overheadBytes, Math.floor(bytes));
   const slicesFor = (raw: number): number => {
     let count = 1;
-    while (count < blocks && SLICE_BYTES_MAX + Math.ceil(greyBytes / count) + Math.ceil(raw / count) * RAW_BYTES > unitBytesMax) count++;
+    while (count < blocks && SLICE_BYTES_MAX + Math.ceil(grayBytes / count) + Math.ceil(raw / count) * RAW_BYTES > unitBytesMax) count++;
     return count;
   };
-  const room = bytesLeft() - greyBytes;
-  const rawMax = Math.floor(blocks * RAW_SHARE_MAX);
+  const room = bytesLeft() - grayBytes;
+  const rawMax = Math.floor(blocks * RAW_FRACTION_MAX);
   let raw = Math.max(0, Math.min(rawMax, Math.floor(room / RAW_BYTES)));
   while (raw > 0 && raw * RAW_BYTES + slicesFor(raw) * (SLICE_BYTES_MAX + overheadBytes) > room) raw--;
   const count = slicesFor(raw);
@@ -63,7 +63,7 @@ export function slicedFrame(frame: SlicedFrame): Uint8Array[] {
 /** Raw macroblocks come last, because a gray one next to them would be coded with different tables. */
 function slice(sinceKey: number, firstBlock: number, plainCount: number, rawCount: number): Uint8Array {
   const isKey = sinceKey === 0;
-  const writer = isKey ? greyBlocks(keyHeader(firstBlock, 0), plainCount) : repeatHeader(firstBlock, sinceKey, 1).golomb(plainCount);
+  const writer = isKey ? grayBlocks(keyHeader(firstBlock, 0), plainCount) : repeatHeader(firstBlock, sinceKey, 1).golomb(plainCount);
   for (let index = 0; index < rawCount; index++) {
     // No macroblocks are skipped between two raw ones.
     if (!isKey && index > 0) writer.golomb(0);

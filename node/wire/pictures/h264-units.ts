@@ -3,20 +3,20 @@
 // leaves no gap.
 
 import { BitReader, BitWriter } from './bits.ts';
-import { macroblockCount, widthOf } from './still.ts';
-import type { PictureHeight } from './types.ts';
+import { frameWidthOf, macroblockCount } from './still.ts';
+import type { FrameHeight } from './types.ts';
 
 const FRAME_NUMBER_BITS = 4;
 const ORDER_BITS = 7;
 /** The frame number and the picture order count both wrap after this many frames, with or without layers. */
 export const SLICE_CYCLE = 64;
 
-export function sequenceParameters(height: PictureHeight): Uint8Array {
+export function sequenceParameters(height: FrameHeight): Uint8Array {
   const rows = Math.ceil(height / 16);
   const writer = new BitWriter().bits(0x42e0, 16).bits(height > 720 ? 40 : 31, 8);
   // SPS ID 0, explicit picture order counts, one reference frame, no frame number gaps.
   writer.golomb(0, FRAME_NUMBER_BITS - 4, 0, ORDER_BITS - 4, 1).bits(0, 1);
-  writer.golomb(widthOf(height) / 16 - 1, rows - 1);
+  writer.golomb(frameWidthOf(height) / 16 - 1, rows - 1);
   // Progressive frames, cropped at the bottom.
   writer.bits(0b111, 3).golomb(0, 0, 0, (rows * 16 - height) / 2);
   // The VUI has only the bitstream restrictions. They rule out reordering, so that a decoder does not delay frames.
@@ -33,13 +33,13 @@ export function keyHeader(firstBlock: number, parity: number): BitWriter {
 }
 
 /** One byte per macroblock: intra 16x16 with DC prediction, which is gray without neighbors, and no residual. */
-export function greyBlocks(writer: BitWriter, count: number): BitWriter {
+export function grayBlocks(writer: BitWriter, count: number): BitWriter {
   for (let left = count; left > 0; left--) writer.bits(0b00100_1_1_1, 8);
   return writer;
 }
 
-export const keySlice = (height: PictureHeight, parity: number): Uint8Array =>
-  greyBlocks(keyHeader(0, parity), macroblockCount(height)).unit(0x65);
+export const keySlice = (height: FrameHeight, parity: number): Uint8Array =>
+  grayBlocks(keyHeader(0, parity), macroblockCount(height)).unit(0x65);
 
 /** Header of a P slice. */
 export function repeatHeader(firstBlock: number, sinceKey: number, referenceEvery: number): BitWriter {
@@ -49,7 +49,7 @@ export function repeatHeader(firstBlock: number, sinceKey: number, referenceEver
 }
 
 /** A P slice that skips every macroblock. */
-export function repeatSlice(height: PictureHeight, sinceKey: number, referenceEvery: number): Uint8Array {
+export function repeatSlice(height: FrameHeight, sinceKey: number, referenceEvery: number): Uint8Array {
   const writer = repeatHeader(0, sinceKey, referenceEvery).golomb(macroblockCount(height));
   return writer.unit(sinceKey % referenceEvery === 0 ? 0x41 : 0x01);
 }

@@ -4,11 +4,11 @@
 // keyframe is detected by its SPS.
 
 import { keySlice, PICTURE_PARAMETERS, repeatSlice, SLICE_CYCLE, sequenceHeight, sequenceParameters } from './h264-units.ts';
-import { byHeight, copy } from './still.ts';
-import { PICTURE_PAYLOAD_BYTES, type Picture, type PictureFormat, type PictureHeight } from './types.ts';
+import { byHeight, copyBytes } from './still.ts';
+import { type FrameHeight, VIDEO_PAYLOAD_BYTES, type VideoFrameInfo, type VideoPayloadFormat } from './types.ts';
 
 const TYPE = 0x1f;
-const IMPORTANCE = 0x60;
+const NRI = 0x60;
 const SPS = 7;
 const FILLER = 12;
 const STAP_A = 24;
@@ -21,17 +21,17 @@ const FILLER_BYTES_MIN = 3;
 
 function aggregate(first: Uint8Array, ...others: Uint8Array[]): Uint8Array {
   const units = [first, ...others].flatMap((unit) => [unit.length >> 8, unit.length, ...unit]);
-  return Buffer.of(((first[0] as number) & IMPORTANCE) | STAP_A, ...units);
+  return Buffer.of(((first[0] as number) & NRI) | STAP_A, ...units);
 }
 
 function fragments(unit: Uint8Array): Uint8Array[] {
-  if (unit.length <= PICTURE_PAYLOAD_BYTES) return [unit];
+  if (unit.length <= VIDEO_PAYLOAD_BYTES) return [unit];
   const header = unit[0] as number;
-  const partBytes = PICTURE_PAYLOAD_BYTES - FU_HEADER_BYTES;
+  const partBytes = VIDEO_PAYLOAD_BYTES - FU_HEADER_BYTES;
   const payloads: Uint8Array[] = [];
   for (let from = 1; from < unit.length; from += partBytes) {
     const place = (from === 1 ? FU_START : 0) | (from + partBytes >= unit.length ? FU_END : 0);
-    payloads.push(Buffer.of((header & IMPORTANCE) | FU_A, place | (header & TYPE), ...unit.subarray(from, from + partBytes)));
+    payloads.push(Buffer.of((header & NRI) | FU_A, place | (header & TYPE), ...unit.subarray(from, from + partBytes)));
   }
   return payloads;
 }
@@ -42,53 +42,53 @@ interface Content {
   readonly whole: readonly Uint8Array[];
   readonly wholeBytes: number;
   /** A partial STAP-A that the first filler completes. */
-  readonly begun: Uint8Array | null;
+  readonly partial: Uint8Array | null;
 }
 
-function keyContent(height: PictureHeight, parity: number): Content {
+function keyContent(height: FrameHeight, parity: number): Content {
   const whole = [aggregate(sequenceParameters(height), PICTURE_PARAMETERS), ...fragments(keySlice(height, parity))];
-  return { whole, wholeBytes: whole.reduce((sum, payload) => sum + payload.length, 0), begun: null };
+  return { whole, wholeBytes: whole.reduce((sum, payload) => sum + payload.length, 0), partial: null };
 }
 
 /** Built on first use, because most processes never send H.264. */
-const made = byHeight((): Record<'key' | 'plain' | 'layered', Content[]> => ({ key: [], plain: [], layered: [] }));
+const cache = byHeight((): Record<'key' | 'plain' | 'layered', Content[]> => ({ key: [], plain: [], layered: [] }));
 
-function contentOf({ height, number, sinceKey, isLayered }: Picture): Content {
-  const { key, plain, layered } = made[height];
+function contentOf({ height, number, sinceKey, isLayered }: VideoFrameInfo): Content {
+  const { key, plain, layered } = cache[height];
   if (sinceKey === 0) {
     key[number & 1] ??= keyContent(height, number & 1);
     return key[number & 1] as Content;
   }
   const cycle = isLayered ? layered : plain;
   const place = sinceKey % SLICE_CYCLE;
-  cycle[place] ??= { whole: [], wholeBytes: 0, begun: aggregate(repeatSlice(height, place, isLayered ? 4 : 1)) };
+  cycle[place] ??= { whole: [], wholeBytes: 0, partial: aggregate(repeatSlice(height, place, isLayered ? 4 : 1)) };
   return cycle[place];
 }
 
 /** Returns the total size of the payloads that contain filler. */
-function filledBytes(picture: Picture, { wholeBytes, begun }: Content): number {
-  return Math.max(Math.ceil(picture.bytes) - wholeBytes, FILLER_BYTES_MIN + (begun === null ? 0 : begun.length + LENGTH_BYTES));
+function filledBytes(picture: VideoFrameInfo, { wholeBytes, partial }: Content): number {
+  return Math.max(Math.ceil(picture.bytes) - wholeBytes, FILLER_BYTES_MIN + (partial === null ? 0 : partial.length + LENGTH_BYTES));
 }
 
-function packetCount(picture: Picture): number {
+function packetCount(picture: VideoFrameInfo): number {
   const content = contentOf(picture);
-  return content.whole.length + Math.ceil(filledBytes(picture, content) / PICTURE_PAYLOAD_BYTES);
+  return content.whole.length + Math.ceil(filledBytes(picture, content) / VIDEO_PAYLOAD_BYTES);
 }
 
-function write(picture: Picture, index: number, into: Uint8Array, at: number): number {
+function write(picture: VideoFrameInfo, index: number, into: Uint8Array, at: number): number {
   const content = contentOf(picture);
-  const { whole, begun } = content;
+  const { whole, partial } = content;
   if (index < whole.length) {
     const payload = whole[index] as Uint8Array;
     into.set(payload, at);
     return at + payload.length;
   }
   const bytes = filledBytes(picture, content);
-  const partBytes = Math.ceil(bytes / Math.ceil(bytes / PICTURE_PAYLOAD_BYTES));
+  const partBytes = Math.ceil(bytes / Math.ceil(bytes / VIDEO_PAYLOAD_BYTES));
   const end = at + Math.max(FILLER_BYTES_MIN, Math.min(partBytes, bytes - (index - whole.length) * partBytes));
   let filler = at;
-  if (index === 0 && begun !== null) {
-    filler = copy(begun, 0, begun.length, into, at) + LENGTH_BYTES;
+  if (index === 0 && partial !== null) {
+    filler = copyBytes(partial, 0, partial.length, into, at) + LENGTH_BYTES;
     into[filler - 2] = (end - filler) >> 8;
     into[filler - 1] = end - filler;
   }
@@ -115,7 +115,7 @@ function keyHeight(bytes: Uint8Array, start: number, end: number): number {
   return -1;
 }
 
-export const h264: PictureFormat = {
+export const h264: VideoPayloadFormat = {
   fmtp: 'level-asymmetry-allowed=1;packetization-mode=1;profile-level-id=42e01f',
   packetCount,
   write,

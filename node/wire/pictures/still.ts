@@ -2,35 +2,35 @@
 // VP8, VP9 and AV1 frames end in arithmetic-coded data that a decoder stops reading once the frame is complete, so zero
 // padding is harmless.
 
-import { PICTURE_PAYLOAD_BYTES, type Picture, type PictureFormat, type PictureHeight } from './types.ts';
+import { type FrameHeight, VIDEO_PAYLOAD_BYTES, type VideoFrameInfo, type VideoPayloadFormat } from './types.ts';
 
-export type ByHeight<Value> = Readonly<Record<PictureHeight, Value>>;
+export type ByHeight<Value> = Readonly<Record<FrameHeight, Value>>;
 
-export function byHeight<Value>(make: (height: PictureHeight) => Value): ByHeight<Value> {
+export function byHeight<Value>(make: (height: FrameHeight) => Value): ByHeight<Value> {
   return { 180: make(180), 360: make(360), 720: make(720), 1080: make(1080) };
 }
 
-export const widthOf = (height: PictureHeight): number => (height * 16) / 9;
+export const frameWidthOf = (height: FrameHeight): number => (height * 16) / 9;
 
 /** Number of 16x16 macroblocks, as in VP8 and H.264. */
-export const macroblockCount = (height: PictureHeight): number => (widthOf(height) / 16) * Math.ceil(height / 16);
+export const macroblockCount = (height: FrameHeight): number => (frameWidthOf(height) / 16) * Math.ceil(height / 16);
 
 /** Frames since the last layer 0 frame, from 0 to 3. */
-export const sinceBase = ({ isLayered, sinceKey }: Picture): number => (isLayered ? sinceKey % 4 : 0);
+export const sinceBase = ({ isLayered, sinceKey }: VideoFrameInfo): number => (isLayered ? sinceKey % 4 : 0);
 
-export function temporalLayer(picture: Picture): number {
+export function temporalLayer(picture: VideoFrameInfo): number {
   const place = sinceBase(picture);
   return place % 2 === 1 ? 2 : place / 2;
 }
 
 /** Writes a 15-bit picture ID with its M bit, as in VP8 and VP9. */
-export function writePictureId({ number }: Picture, into: Uint8Array, at: number): void {
+export function writePictureId({ number }: VideoFrameInfo, into: Uint8Array, at: number): void {
   into[at] = 0x80 | (number >> 8);
   into[at + 1] = number;
 }
 
 /** Copies source[from, until) without creating a view. Nearly all frames are a few dozen bytes. */
-export function copy(source: Uint8Array, from: number, until: number, into: Uint8Array, at: number): number {
+export function copyBytes(source: Uint8Array, from: number, until: number, into: Uint8Array, at: number): number {
   let end = at;
   for (let index = from; index < until; index++) into[end++] = source[index] as number;
   return end;
@@ -39,15 +39,15 @@ export function copy(source: Uint8Array, from: number, until: number, into: Uint
 export interface ZeroFilled {
   /** Must be the same in every packet. */
   readonly descriptorBytes: number;
-  writeDescriptor(picture: Picture, isFirst: boolean, isLast: boolean, into: Uint8Array, at: number): void;
+  writeDescriptor(picture: VideoFrameInfo, isFirst: boolean, isLast: boolean, into: Uint8Array, at: number): void;
   /** Returns the frame data that follows the descriptors, before the zero padding. */
-  contentOf(picture: Picture): Uint8Array;
+  contentOf(picture: VideoFrameInfo): Uint8Array;
 }
 
 /** Produces packets of equal size, with the last at most a few bytes shorter, as segmentation offload requires. */
-export function zeroFilled({ descriptorBytes, writeDescriptor, contentOf }: ZeroFilled): Pick<PictureFormat, 'packetCount' | 'write'> {
+export function zeroFilled({ descriptorBytes, writeDescriptor, contentOf }: ZeroFilled): Pick<VideoPayloadFormat, 'packetCount' | 'write'> {
   const countOf = (bytes: number, content: Uint8Array): number =>
-    Math.ceil(Math.max(bytes / PICTURE_PAYLOAD_BYTES, content.length / (PICTURE_PAYLOAD_BYTES - descriptorBytes)));
+    Math.ceil(Math.max(bytes / VIDEO_PAYLOAD_BYTES, content.length / (VIDEO_PAYLOAD_BYTES - descriptorBytes)));
   return {
     packetCount: (picture) => countOf(picture.bytes, contentOf(picture)),
     write(picture, index, into, at) {
@@ -59,7 +59,7 @@ export function zeroFilled({ descriptorBytes, writeDescriptor, contentOf }: Zero
       const until = Math.min(from + partBytes, frameBytes);
       const end = at + descriptorBytes + until - from;
       writeDescriptor(picture, index === 0, index === count - 1, into, at);
-      into.fill(0, copy(content, from, Math.min(until, content.length), into, at + descriptorBytes), end);
+      into.fill(0, copyBytes(content, from, Math.min(until, content.length), into, at + descriptorBytes), end);
       return end;
     },
   };

@@ -2,15 +2,15 @@
 // format. Writing is stateless, so a packet can be regenerated for retransmission instead of being stored. Reading
 // inspects only the first bytes of a payload, and works for any sender.
 
-export type VideoCodec = 'VP8' | 'VP9' | 'H264' | 'AV1';
+export type RtcVideoCodec = 'VP8' | 'VP9' | 'H264' | 'AV1';
 /** The aspect ratio is 16:9. */
-export type PictureHeight = 180 | 360 | 720 | 1080;
+export type FrameHeight = 180 | 360 | 720 | 1080;
 
 /** Stays below 1,280 bytes on the wire with the RTP header, extensions, an RTX sequence number, SRTP and TURN. */
-export const PICTURE_PAYLOAD_BYTES = 1_130;
+export const VIDEO_PAYLOAD_BYTES = 1_130;
 
-export interface Picture {
-  readonly height: PictureHeight;
+export interface VideoFrameInfo {
+  readonly height: FrameHeight;
   /** Target size of all its payloads. The result is larger if the codec needs more. */
   readonly bytes: number;
   /** Frame counter of the stream. Each format truncates it to its field width. */
@@ -23,12 +23,12 @@ export interface Picture {
   readonly baseNumber: number;
 }
 
-export interface PictureFormat {
+export interface VideoPayloadFormat {
   /** Format parameters for an offer (a=fmtp). */
   readonly fmtp?: string;
-  packetCount(picture: Picture): number;
+  packetCount(picture: VideoFrameInfo): number;
   /** Writes the payload of packet `index` at offset `at`, and returns the end offset. */
-  write(picture: Picture, index: number, into: Uint8Array, at: number): number;
+  write(picture: VideoFrameInfo, index: number, into: Uint8Array, at: number): number;
   /**
    * Inspects the payload in bytes[start, end). Returns -1 unless it starts a keyframe, and otherwise the frame's height
    * (of the highest spatial layer), or 0 if that is unspecified. Never throws.

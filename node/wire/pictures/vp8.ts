@@ -1,8 +1,8 @@
 // Packetizes the still image as VP8 (RFC 6386, RFC 7741), with picture ID, TL0PICIDX and temporal layer.
 
 import { VP8_REPEAT } from './grey-frames.ts';
-import { byHeight, macroblockCount, sinceBase, temporalLayer, widthOf, writePictureId, zeroFilled } from './still.ts';
-import type { PictureFormat, PictureHeight } from './types.ts';
+import { byHeight, frameWidthOf, macroblockCount, sinceBase, temporalLayer, writePictureId, zeroFilled } from './still.ts';
+import type { FrameHeight, VideoPayloadFormat } from './types.ts';
 
 // Flags of the descriptor's first byte, its extension byte and its layer byte.
 const EXTENDED = 0x80;
@@ -23,12 +23,12 @@ const START_CODE = 0x9d012a;
  * All-zero data takes the first branch of every decision, so each block is DC-predicted without residual, which is
  * gray. There must be enough zeros: a macroblock consumes less than five bits for its modes and seven for its tokens.
  */
-function keyFrame(height: PictureHeight): Uint8Array {
+function keyFrame(height: FrameHeight): Uint8Array {
   const modeBytes = 16 + Math.ceil((macroblockCount(height) * 5) / 8);
   const frame = Buffer.alloc(KEY_HEADER_BYTES + modeBytes + Math.ceil((macroblockCount(height) * 7) / 8));
   frame.writeUIntLE((modeBytes << 5) | SHOWN, 0, 3);
   frame.writeUIntBE(START_CODE, 3, 3);
-  frame.writeUInt16LE(widthOf(height), 6);
+  frame.writeUInt16LE(frameWidthOf(height), 6);
   frame.writeUInt16LE(height, 8);
   return frame;
 }
@@ -49,7 +49,7 @@ function keyHeight(bytes: Uint8Array, start: number, end: number): number {
   return at + KEY_HEADER_BYTES > end ? 0 : ((bytes[at + 8] as number) | ((bytes[at + 9] as number) << 8)) & 0x3fff;
 }
 
-export const vp8: PictureFormat = {
+export const vp8: VideoPayloadFormat = {
   ...zeroFilled({
     descriptorBytes: 6,
     contentOf: ({ sinceKey, height }) => (sinceKey === 0 ? KEY : VP8_REPEAT)[height],

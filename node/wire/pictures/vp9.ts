@@ -3,8 +3,8 @@
 
 import { BitReader, BitWriter } from './bits.ts';
 import { VP9_KEY, VP9_REPEAT } from './grey-frames.ts';
-import { byHeight, temporalLayer, widthOf, writePictureId, zeroFilled } from './still.ts';
-import type { PictureFormat, PictureHeight } from './types.ts';
+import { byHeight, frameWidthOf, temporalLayer, writePictureId, zeroFilled } from './still.ts';
+import type { FrameHeight, VideoPayloadFormat } from './types.ts';
 
 // Flags of the descriptor's first byte, its layer byte and the first byte of the scalability structure.
 const HAS_ID = 0x80;
@@ -24,9 +24,9 @@ const SYNC_CODE = 0x498342;
 const RGB = 7;
 
 /** `group` gives each frame of the pattern its layer and the distance to its reference frame. */
-function keyContent(height: PictureHeight, group: readonly { layer: number; back: number }[]): Uint8Array {
+function keyContent(height: FrameHeight, group: readonly { layer: number; back: number }[]): Uint8Array {
   const structure = new BitWriter().bits(HAS_SIZES | HAS_GROUP, 8);
-  structure.bits(widthOf(height), 16).bits(height, 16).bits(group.length, 8);
+  structure.bits(frameWidthOf(height), 16).bits(height, 16).bits(group.length, 8);
   // A switch point with one reference.
   for (const { layer, back } of group) structure.bits(layer, 3).bits(0b1_01_00, 5).bits(back, 8);
   return Buffer.concat([structure.bytes(), VP9_KEY[height]]);
@@ -82,7 +82,7 @@ function keyHeight(bytes: Uint8Array, start: number, end: number): number {
   return height < 0 ? -1 : topHeight || height;
 }
 
-export const vp9: PictureFormat = {
+export const vp9: VideoPayloadFormat = {
   fmtp: 'profile-id=0',
   ...zeroFilled({
     descriptorBytes: 5,

@@ -1,14 +1,14 @@
 // Parses and formats name-addr and addr-spec (RFC 3261, 20.10 and 25.1): the display name, URI and parameters of From,
 // To, Contact, Route and Refer-To. The URI is only delimited here; uri.ts parses it.
 
-import { formatParameters, type Parameters, parametersFrom, quoted, quotedEnd, skipSpace, tokenEnd, trimmed, unquoted } from './text.ts';
+import { formatParameters, parametersFrom, quoted, quotedEnd, type SipParameters, skipSpace, tokenEnd, trimmed, unquoted } from './text.ts';
 
-export interface Address {
+export interface SipAddress {
   /** Without quotes and escapes. Empty if there is none. */
   readonly displayName: string;
   readonly uri: string;
   /** Parameters of the header field (tag, expires, q), not of the URI. */
-  readonly parameters: Parameters;
+  readonly parameters: SipParameters;
 }
 
 const QUOTE = 0x22;
@@ -51,7 +51,7 @@ export function addressEnd(text: string): number {
  * spaces in the URI, an unquoted display name that is not a sequence of tokens, and a bare URI with a comma or question
  * mark (RFC 3261, 20).
  */
-export function parseAddress(text: string): Address | null {
+export function parseAddress(text: string): SipAddress | null {
   const less = openingIndex(text);
   const end = addressEnd(text);
   if (end < 0) return null;
@@ -80,7 +80,7 @@ function isTokens(text: string): boolean {
   return true;
 }
 
-export function formatAddress(address: Address): string {
+export function formatAddress(address: SipAddress): string {
   const name = address.displayName === '' ? '' : `${quoted(address.displayName)} `;
   return `${name}<${address.uri}>${formatParameters(address.parameters)}`;
 }

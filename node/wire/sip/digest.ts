@@ -51,11 +51,11 @@ function sessionKey(algorithm: DigestAlgorithm, key: string, nonce: string, cnon
 
 /** Returns the strongest supported challenge of a 401 or 407 (the first if several are equal), or null. */
 export function strongestChallenge(message: SipMessage, name: 'www-authenticate' | 'proxy-authenticate'): DigestChallenge | null {
-  return strongestOf(message.headers.filter((header) => header.name === name).map(({ value }) => value));
+  return strongestChallengeOf(message.headers.filter((header) => header.name === name).map(({ value }) => value));
 }
 
 /** Like `strongestChallenge`, but for header values. */
-export function strongestOf(values: readonly string[]): DigestChallenge | null {
+export function strongestChallengeOf(values: readonly string[]): DigestChallenge | null {
   let best: DigestChallenge | null = null;
   for (const value of values) {
     const challenge = parseChallenge(value);
@@ -84,7 +84,7 @@ export interface DigestClient {
    * Returns whether `rspauth` proves that the server knows the password, for the request with these credentials.
    * Returns null if there is no `rspauth`.
    */
-  readonly isProven: (info: AuthenticationInfo, credentials: DigestCredentials, responseBody?: Uint8Array) => boolean | null;
+  readonly isServerAuthenticated: (info: AuthenticationInfo, credentials: DigestCredentials, responseBody?: Uint8Array) => boolean | null;
 }
 
 const noBody = new Uint8Array(0);
@@ -100,15 +100,15 @@ export function createDigestClient({ challenge, username, password, cnonce }: Di
     authorize(method, uri, body = noBody) {
       nc = qop === null ? 0 : nc + 1;
       // RFC 2069 has no client nonce, but the session key of a -sess algorithm requires one.
-      const told = qop === null && !algorithm.endsWith('-sess') ? '' : cnonce;
-      const response = digestResponse({ algorithm, key, nonce, uri, qop, nc, cnonce: told, method, body });
-      return { username: name, realm, nonce, uri, response, algorithm, opaque, qop, nc, cnonce: told };
+      const sentCnonce = qop === null && !algorithm.endsWith('-sess') ? '' : cnonce;
+      const response = digestResponse({ algorithm, key, nonce, uri, qop, nc, cnonce: sentCnonce, method, body });
+      return { username: name, realm, nonce, uri, response, algorithm, opaque, qop, nc, cnonce: sentCnonce };
     },
     renew(next) {
       nonce = next;
       nc = 0;
     },
-    isProven({ responseAuth }, credentials, responseBody = noBody) {
+    isServerAuthenticated({ responseAuth }, credentials, responseBody = noBody) {
       if (responseAuth === null) return null;
       return responseAuth === digestResponse({ ...credentials, key, method: '', body: responseBody });
     },

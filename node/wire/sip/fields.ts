@@ -11,36 +11,36 @@ export interface SipHeader {
 }
 
 /** Entries per field in the span list: the canonical name, and the start and end of the value. */
-export const PLACE_ENTRIES = 3;
+export const SPAN_ENTRIES = 3;
 
 export class HeaderFields {
   readonly count: number;
   readonly #text: string;
-  readonly #places: readonly (string | number)[];
+  readonly #spans: readonly (string | number)[];
   /** Whether any value spans several lines. */
   readonly #hasFolds: boolean;
   #list: readonly SipHeader[] | null = null;
 
-  constructor(text: string, places: readonly (string | number)[], hasFolds: boolean) {
-    this.count = places.length / PLACE_ENTRIES;
+  constructor(text: string, spans: readonly (string | number)[], hasFolds: boolean) {
+    this.count = spans.length / SPAN_ENTRIES;
     this.#text = text;
-    this.#places = places;
+    this.#spans = spans;
     this.#hasFolds = hasFolds;
   }
 
   nameAt(index: number): string {
-    return this.#places[index * PLACE_ENTRIES] as string;
+    return this.#spans[index * SPAN_ENTRIES] as string;
   }
 
   valueAt(index: number): string {
-    const at = index * PLACE_ENTRIES;
-    return valueIn(this.#text, this.#places[at + 1] as number, this.#places[at + 2] as number, this.#hasFolds);
+    const at = index * SPAN_ENTRIES;
+    return valueIn(this.#text, this.#spans[at + 1] as number, this.#spans[at + 2] as number, this.#hasFolds);
   }
 
   /** Returns the index of the first field with this name at or after `from`, or -1. */
   indexOf(name: string, from = 0): number {
-    const places = this.#places;
-    for (let index = from; index < this.count; index++) if (places[index * PLACE_ENTRIES] === name) return index;
+    const spans = this.#spans;
+    for (let index = from; index < this.count; index++) if (spans[index * SPAN_ENTRIES] === name) return index;
     return -1;
   }
 

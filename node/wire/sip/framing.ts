@@ -3,7 +3,7 @@
 // cannot be located; the caller should then respond if possible and close the connection. Memory is limited by
 // `bytesMax`, and an idle stream uses none.
 
-import { HEAD_BYTES_MAX, type Head, noteProblem, readHead } from './head.ts';
+import { noteProblem, readSipHead, SIP_HEAD_BYTES_MAX, type SipHead } from './head.ts';
 import type { SipMessage, SipParseFailure } from './message.ts';
 import { asBuffer, finishMessage, HEAD_END } from './parse.ts';
 
@@ -11,7 +11,7 @@ export interface SipFramerInit {
   /** The body is valid only during the callback. */
   readonly onMessage: (message: SipMessage) => void;
   /** `isFatal` means that no more messages follow and the connection must be closed. */
-  readonly onFailure: (failure: SipParseFailure, isDead: boolean) => void;
+  readonly onFailure: (failure: SipParseFailure, isFatal: boolean) => void;
   /** A double CRLF between messages is a keep-alive, to which the peer expects one CRLF (RFC 5626, 4.4.1). */
   readonly onPing?: () => void;
   /** Maximum message size, including head and body. It limits the memory that a peer can occupy. */
@@ -30,18 +30,18 @@ const LF = 0x0a;
 const nothing = Buffer.alloc(0);
 
 export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 * 1024 }: SipFramerInit): SipFramer {
-  const headBytesMax = Math.min(HEAD_BYTES_MAX, bytesMax);
+  const headBytesMax = Math.min(SIP_HEAD_BYTES_MAX, bytesMax);
   const pending = createPending();
   /**
    * State of the incomplete message: the bytes searched for the end of its head, and then the head, the head's length
    * and the total length.
    */
   let searchedBytes = 0;
-  let unfinished: Head | null = null;
+  let unfinished: SipHead | null = null;
   let headBytes = 0;
   let messageBytes = 0;
   let lineEnds = 0;
-  let isDead = false;
+  let isFatal = false;
 
   function skipLineEnds(chunk: Buffer, from: number): number {
     let at = from;
@@ -55,57 +55,57 @@ export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 *
   }
 
   /** The head is too long and incomplete, so no response can be sent. */
-  function dieOfSize(): void {
-    isDead = true;
-    onFailure({ kind: 'too-large', detail: `the headers exceed ${headBytesMax} bytes`, answer: null, partial: null }, true);
+  function failTooLarge(): void {
+    isFatal = true;
+    onFailure({ kind: 'too-large', detail: `the headers exceed ${headBytesMax} bytes`, responseStatus: null, partial: null }, true);
   }
 
   /** Reads the head at `at`. Returns null while it is incomplete, and after a fatal failure. */
-  function takeHead(chunk: Buffer, at: number): Head | null {
+  function tryReadHead(chunk: Buffer, at: number): SipHead | null {
     const found = chunk.indexOf(HEAD_END, at + searchedBytes);
     searchedBytes = Math.max(chunk.length - at - HEAD_END.length + 1, 0);
-    if ((found < 0 ? chunk.length : found) - at > headBytesMax) dieOfSize();
-    if (found < 0 || isDead) return null;
+    if ((found < 0 ? chunk.length : found) - at > headBytesMax) failTooLarge();
+    if (found < 0 || isFatal) return null;
     searchedBytes = 0;
-    const head = readHead(chunk.toString('utf8', at, found));
+    const head = readSipHead(chunk.toString('utf8', at, found));
     headBytes = found + HEAD_END.length - at;
     messageBytes = headBytes + (head.contentLength ?? 0);
     if (head.contentLength === -1) noteProblem(head, 'content-length', 'required on a stream transport, but missing');
     else if (messageBytes > bytesMax) noteProblem(head, 'too-large', `more than ${bytesMax} bytes`, 413);
-    isDead = head.contentLength === null || head.contentLength < 0 || messageBytes > bytesMax || head.problem?.kind === 'garbage';
-    if (!isDead) return head;
-    tell(head, nothing);
+    isFatal = head.contentLength === null || head.contentLength < 0 || messageBytes > bytesMax || head.problem?.kind === 'garbage';
+    if (!isFatal) return head;
+    deliver(head, nothing);
     return null;
   }
 
-  function tell(complete: Head, body: Uint8Array): void {
+  function deliver(complete: SipHead, body: Uint8Array): void {
     const result = finishMessage(complete, body);
     if (result.ok) onMessage(result.message);
-    else onFailure(result.failure, isDead);
+    else onFailure(result.failure, isFatal);
   }
 
   /** Delivers every complete message, and returns the offset of the incomplete one. */
-  function take(chunk: Buffer): number {
+  function consume(chunk: Buffer): number {
     let at = 0;
-    while (!isDead) {
+    while (!isFatal) {
       if (unfinished === null) at = skipLineEnds(chunk, at);
-      const head = unfinished ?? takeHead(chunk, at);
+      const head = unfinished ?? tryReadHead(chunk, at);
       unfinished = head;
       const end = at + messageBytes;
       if (head === null || end > chunk.length) break;
       unfinished = null;
       const body = chunk.subarray(at + headBytes, end);
       at = end;
-      tell(head, body);
+      deliver(head, body);
     }
     return at;
   }
 
   function push(bytes: Uint8Array): void {
-    if (isDead) return;
+    if (isFatal) return;
     const chunk = pending.length() > 0 ? pending.append(bytes) : asBuffer(bytes);
-    const keepFrom = take(chunk);
-    pending.keep(isDead ? nothing : chunk.subarray(keepFrom));
+    const keepFrom = consume(chunk);
+    pending.keep(isFatal ? nothing : chunk.subarray(keepFrom));
   }
 
   return { push, pendingBytes: pending.length };

@@ -2,21 +2,21 @@
 // mandatory fields. It continues after the first error, so that an invalid request can still get a response. parse.ts
 // and framing.ts handle the field values and the body.
 
-import { HeaderFields, PLACE_ENTRIES, valueIn } from './fields.ts';
+import { HeaderFields, SPAN_ENTRIES, valueIn } from './fields.ts';
 import type { SipParseFailure } from './message.ts';
 import { nameAt } from './names.ts';
-import { isSpace, isToken, numberOf, readNumber } from './text.ts';
+import { isSpace, isToken, parseSipNumber, readNumber } from './text.ts';
 
 /** Larger heads are rejected, because a head is kept as one string and a stream could send an endless one. */
-export const HEAD_BYTES_MAX = 64 * 1024;
+export const SIP_HEAD_BYTES_MAX = 64 * 1024;
 /** More headers are rejected, because lookups are linear. */
 export const HEADERS_MAX = 256;
 /** Far above any real body, and keeps the number exact. */
 const CONTENT_LENGTH_MAX = 2 ** 31 - 1;
 
-export type Problem = Pick<SipParseFailure, 'kind' | 'detail' | 'answer'>;
+export type SipHeadProblem = Pick<SipParseFailure, 'kind' | 'detail' | 'responseStatus'>;
 
-export interface Head {
+export interface SipHead {
   /** Empty for a response. */
   method: string;
   uri: string;
@@ -33,12 +33,17 @@ export interface Head {
   /** -1 if absent, and null if it is not a number or appears twice. */
   contentLength: number | null;
   /** The first error. */
-  problem: Problem | null;
+  problem: SipHeadProblem | null;
 }
 
 /** Records an error with the status that a server should send. A response never gets one. */
-export function noteProblem(head: Head, kind: Problem['kind'], detail: string, answer: Problem['answer'] = 400): void {
-  head.problem ??= { kind, detail, answer: head.status === 0 ? answer : null };
+export function noteProblem(
+  head: SipHead,
+  kind: SipHeadProblem['kind'],
+  detail: string,
+  status: SipHeadProblem['responseStatus'] = 400,
+): void {
+  head.problem ??= { kind, detail, responseStatus: head.status === 0 ? status : null };
 }
 
 /** Truncates untrusted text for error details, which reports retain. */
@@ -47,8 +52,8 @@ export const excerpt = (text: string): string => JSON.stringify(text.length > 60
 const noFields = new HeaderFields('', [], false);
 
 /** `text` runs from the start line to just before the empty line. For garbage, only the problem is set. */
-export function readHead(text: string): Head {
-  const head: Head = {
+export function readSipHead(text: string): SipHead {
+  const head: SipHead = {
     method: '',
     uri: '',
     status: 0,
@@ -73,7 +78,7 @@ export function readHead(text: string): Head {
 const isVersion2 = (text: string): boolean => text === 'SIP/2.0' || text.toUpperCase() === 'SIP/2.0';
 
 /** Status-Line = SIP-Version SP Status-Code SP Reason-Phrase. An empty reason may omit the preceding space. */
-function readStatusLine(head: Head, line: string): void {
+function readStatusLine(head: SipHead, line: string): void {
   const status = line.charCodeAt(7) === 0x20 ? readNumber(line, 8, 11, 699) : -1;
   // Even an invalid status line marks a response, which never gets a response.
   head.status = status >= 100 ? status : 699;
@@ -86,7 +91,7 @@ function readStatusLine(head: Head, line: string): void {
 }
 
 /** Request-Line = Method SP Request-URI SP SIP-Version, with single spaces. */
-function readRequestLine(head: Head, line: string): void {
+function readRequestLine(head: SipHead, line: string): void {
   const uriFrom = line.indexOf(' ') + 1;
   const uriTo = line.lastIndexOf(' ');
   head.method = line.slice(0, Math.max(uriFrom - 1, 0));
@@ -111,9 +116,9 @@ function isUriText(uri: string): boolean {
 const hasBareLineEnd = (text: string): boolean => text.includes('\n') || text.includes('\r');
 
 /** Scratch list for the head being read. It is copied at the end, so that each message's list takes one allocation. */
-const places: (string | number)[] = [];
+const spans: (string | number)[] = [];
 
-function readHeaders(head: Head, text: string, from: number): void {
+function readHeaders(head: SipHead, text: string, from: number): void {
   let used = 0;
   let hasFolds = false;
   let at = from;
@@ -132,24 +137,24 @@ function readHeaders(head: Head, text: string, from: number): void {
       if (end < 0) end = text.length;
       next = end + 2;
     }
-    if (used === HEADERS_MAX * PLACE_ENTRIES) {
+    if (used === HEADERS_MAX * SPAN_ENTRIES) {
       noteProblem(head, 'too-large', `more than ${HEADERS_MAX} headers`, 413);
       break;
     }
     if (readHeader(head, text, at, end, used, isFolded, isWhole)) {
-      used += PLACE_ENTRIES;
+      used += SPAN_ENTRIES;
       hasFolds ||= isFolded;
     }
     at = next;
   }
-  head.fields = new HeaderFields(text, places.slice(0, used), hasFolds);
+  head.fields = new HeaderFields(text, spans.slice(0, used), hasFolds);
 }
 
 /**
  * Records the field `text[from, to)` at `spans[used]`. Returns false if it is invalid. `isWhole` means that its first
  * line has no bare CR or LF.
  */
-function readHeader(head: Head, text: string, from: number, to: number, used: number, isFolded: boolean, isWhole: boolean): boolean {
+function readHeader(head: SipHead, text: string, from: number, to: number, used: number, isFolded: boolean, isWhole: boolean): boolean {
   const colon = text.indexOf(':', from);
   let nameTo = colon;
   while (nameTo > from && isSpace(text.charCodeAt(nameTo - 1))) nameTo--;
@@ -170,14 +175,14 @@ function readHeader(head: Head, text: string, from: number, to: number, used: nu
     }
   }
   noteField(head, name, text, valueFrom, valueTo, used, isFolded);
-  places[used] = name;
-  places[used + 1] = valueFrom;
-  places[used + 2] = valueTo;
+  spans[used] = name;
+  spans[used + 1] = valueFrom;
+  spans[used + 2] = valueTo;
   return true;
 }
 
 /** Records mandatory fields and detects duplicates of single-valued ones. The earlier fields are in `spans[0, used)`. */
-function noteField(head: Head, name: string, text: string, from: number, to: number, used: number, isFolded: boolean): void {
+function noteField(head: SipHead, name: string, text: string, from: number, to: number, used: number, isFolded: boolean): void {
   switch (name) {
     case 'via':
       head.via ??= valueIn(text, from, to, isFolded);
@@ -203,16 +208,16 @@ function noteField(head: Head, name: string, text: string, from: number, to: num
       break;
     case 'content-type':
     case 'max-forwards':
-      for (let at = 0; at < used; at += PLACE_ENTRIES) if (places[at] === name) noteDuplicate(head, name);
+      for (let at = 0; at < used; at += SPAN_ENTRIES) if (spans[at] === name) noteDuplicate(head, name);
       break;
   }
 }
 
-const noteDuplicate = (head: Head, name: string): void => noteProblem(head, 'duplicate-header', name);
+const noteDuplicate = (head: SipHead, name: string): void => noteProblem(head, 'duplicate-header', name);
 
-function noteContentLength(head: Head, value: string): void {
+function noteContentLength(head: SipHead, value: string): void {
   const isSecond = head.contentLength !== -1;
-  const length = numberOf(value, CONTENT_LENGTH_MAX);
+  const length = parseSipNumber(value, CONTENT_LENGTH_MAX);
   head.contentLength = isSecond || length < 0 ? null : length;
   if (isSecond) noteDuplicate(head, 'content-length');
   else if (length < 0) noteProblem(head, 'content-length', excerpt(value));

@@ -2,9 +2,9 @@
 // reliability. An absent header yields `undefined` and a malformed one null. Addresses, URIs, routes (route.ts) and
 // authentication (digest.ts) have separate files.
 
-import { type Address, parseAddress } from './address.ts';
+import { parseAddress, type SipAddress } from './address.ts';
 import { headerOf, type SipMessage } from './message.ts';
-import { numberOf, type Parameters, parametersFrom, splitList, tokenEnd, trimmed } from './text.ts';
+import { parametersFrom, parseSipNumber, type SipParameters, splitList, tokenEnd, trimmed } from './text.ts';
 
 /** Seconds in Expires, Min-SE and similar headers are 32-bit (RFC 3261, 20.19). */
 const SECONDS_MAX = 2 ** 32 - 1;
@@ -32,17 +32,17 @@ export function tokenList(message: SipMessage, name: string): ReadonlySet<string
 export function numberHeader(message: SipMessage, name: string, max = NUMBER_MAX): number | null | undefined {
   const value = headerOf(message, name);
   if (value === undefined) return undefined;
-  const number = numberOf(value, max);
+  const number = parseSipNumber(value, max);
   return number < 0 ? null : number;
 }
 
 /** Returns the address of From, To, Refer-To or another single-address header. */
-export function addressHeader(message: SipMessage, name: string): Address | null | undefined {
+export function addressHeader(message: SipMessage, name: string): SipAddress | null | undefined {
   const value = headerOf(message, name);
   return value === undefined ? undefined : parseAddress(value);
 }
 
-export interface Contact extends Address {
+export interface Contact extends SipAddress {
   /** Undefined if the parameter is absent or not a number. RFC 3261, 10.3 then uses the Expires header or a default. */
   readonly expiresSeconds: number | undefined;
   /** From 0 to 1. Defaults to 1. */
@@ -57,7 +57,7 @@ export function contactsOf(message: SipMessage): readonly Contact[] | '*' | null
   for (const value of values) {
     const address = parseAddress(value);
     if (address === null) return null;
-    const expires = numberOf(address.parameters.get('expires') ?? '', SECONDS_MAX);
+    const expires = parseSipNumber(address.parameters.get('expires') ?? '', SECONDS_MAX);
     const q = address.parameters.get('q') ?? '';
     contacts.push({
       ...address,
@@ -77,7 +77,7 @@ export interface RAck {
 
 export function parseRAck(text: string): RAck | null {
   const [rseq = '', cseq = '', method = '', ...rest] = text.split(/[ \t]+/);
-  const numbers = [numberOf(rseq, NUMBER_MAX), numberOf(cseq, NUMBER_MAX)] as const;
+  const numbers = [parseSipNumber(rseq, NUMBER_MAX), parseSipNumber(cseq, NUMBER_MAX)] as const;
   if (numbers[0] < 0 || numbers[1] < 0 || tokenEnd(method, 0) !== method.length || method === '' || rest.length > 0) return null;
   return { rseq: numbers[0], cseq: numbers[1], method };
 }
@@ -87,12 +87,12 @@ export const formatRAck = ({ rseq, cseq, method }: RAck): string => `${rseq} ${c
 /** A number of seconds with parameters: Session-Expires, Min-SE, Retry-After. */
 interface SecondsWithParameters {
   readonly seconds: number;
-  readonly parameters: Parameters;
+  readonly parameters: SipParameters;
 }
 
 function parseSeconds(text: string): SecondsWithParameters | null {
   const end = tokenEnd(text, 0);
-  const seconds = numberOf(text.slice(0, end), SECONDS_MAX);
+  const seconds = parseSipNumber(text.slice(0, end), SECONDS_MAX);
   const parameters = seconds < 0 ? null : parametersFrom(text, end);
   return parameters === null ? null : { seconds, parameters };
 }
@@ -120,15 +120,15 @@ export const parseMinSe = (text: string): number | null => parseSeconds(text)?.s
  * Parses Retry-After (RFC 3261, 20.33), ignoring a comment in parentheses. `durationSeconds` is how long the callee
  * will then be available.
  */
-export function parseRetryAfter(text: string): { readonly seconds: number; readonly durationSeconds: number | null } | null {
+export function parseSipRetryAfter(text: string): { readonly seconds: number; readonly durationSeconds: number | null } | null {
   const parsed = parseSeconds(text.replace(/\([^()]*\)/, '').trim());
   if (parsed === null) return null;
-  const duration = numberOf(parsed.parameters.get('duration') ?? '', SECONDS_MAX);
+  const duration = parseSipNumber(parsed.parameters.get('duration') ?? '', SECONDS_MAX);
   return { seconds: parsed.seconds, durationSeconds: duration < 0 ? null : duration };
 }
 
 /** Parses a value like `application/sdp; charset=utf-8` into a lower-case type and parameters. Returns null if it is not a media type. */
-export function parseMediaType(value: string): { readonly type: string; readonly parameters: Parameters } | null {
+export function parseMediaType(value: string): { readonly type: string; readonly parameters: SipParameters } | null {
   const semicolon = value.indexOf(';');
   const end = semicolon < 0 ? value.length : semicolon;
   const type = trimmed(value, 0, end)

@@ -73,7 +73,7 @@ export interface SipParseFailure {
     | 'content-length'
     | 'too-large';
   readonly detail: string;
-  readonly answer: 400 | 413 | 416 | 505 | null;
+  readonly responseStatus: 400 | 413 | 416 | 505 | null;
   /** The parts that could be parsed, for addressing the response. Null if they are insufficient. */
   readonly partial: SipRequest | null;
 }

@@ -95,19 +95,22 @@ function canonicalName(written: string): string | null {
  * A hash table of common spellings by length and first and last character, so that a name is recognized without
  * slicing. On a collision, the first entry wins.
  */
-const usual: ({ readonly written: string; readonly canonical: string } | undefined)[] = Array.from({ length: 512 }, () => undefined);
+const commonSpellings: ({ readonly written: string; readonly canonical: string } | undefined)[] = Array.from(
+  { length: 512 },
+  () => undefined,
+);
 
-const usualIndex = (text: string, from: number, to: number): number =>
+const spellingHash = (text: string, from: number, to: number): number =>
   ((to - from) * 37 + text.charCodeAt(from) * 5 + text.charCodeAt(to - 1)) & 511;
 
 for (const [name, compact] of spellings) {
   for (const written of compact === undefined ? [name] : [name, compact])
-    usual[usualIndex(written, 0, written.length)] ??= { written, canonical: name.toLowerCase() };
+    commonSpellings[spellingHash(written, 0, written.length)] ??= { written, canonical: name.toLowerCase() };
 }
 
 /** `canonicalName` of `text[from, to)`. */
 export function nameAt(text: string, from: number, to: number): string | null {
-  const known = usual[usualIndex(text, from, to)];
+  const known = commonSpellings[spellingHash(text, from, to)];
   if (known?.written.length === to - from && text.startsWith(known.written, from)) return known.canonical;
   return canonicalName(text.slice(from, to));
 }

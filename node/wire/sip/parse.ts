@@ -4,7 +4,7 @@
 // framing.ts.
 
 import { addressEnd } from './address.ts';
-import { excerpt, HEAD_BYTES_MAX, type Head, noteProblem, readHead } from './head.ts';
+import { excerpt, noteProblem, readSipHead, SIP_HEAD_BYTES_MAX, type SipHead } from './head.ts';
 import type { SipParseResult, Via } from './message.ts';
 import { ParsedRequest, ParsedResponse } from './parsed.ts';
 import { isToken, type ParameterSlot, readNumber, readParameter, skipSpace, tokenEnd } from './text.ts';
@@ -23,7 +23,7 @@ export const asBuffer = (bytes: Uint8Array): Buffer =>
 
 const failure = (kind: 'garbage' | 'too-large', detail: string): SipParseResult => ({
   ok: false,
-  failure: { kind, detail, answer: null, partial: null },
+  failure: { kind, detail, responseStatus: null, partial: null },
 });
 
 /**
@@ -40,8 +40,8 @@ export function parseSip(bytes: Uint8Array, from = 0, to = bytes.length): SipPar
   const found = buffer.indexOf(HEAD_END, start);
   const hasEnd = found >= 0 && found + HEAD_END.length <= end;
   const headTo = hasEnd ? found : end;
-  if (headTo - start > HEAD_BYTES_MAX) return failure('too-large', `the headers exceed ${HEAD_BYTES_MAX} bytes`);
-  const head = readHead(buffer.toString('utf8', start, headTo));
+  if (headTo - start > SIP_HEAD_BYTES_MAX) return failure('too-large', `the headers exceed ${SIP_HEAD_BYTES_MAX} bytes`);
+  const head = readSipHead(buffer.toString('utf8', start, headTo));
   if (!hasEnd) noteProblem(head, 'header', 'no empty line after the headers');
   const bodyFrom = hasEnd ? headTo + HEAD_END.length : end;
   let bodyTo = end;
@@ -53,7 +53,7 @@ export function parseSip(bytes: Uint8Array, from = 0, to = bytes.length): SipPar
 }
 
 /** Parses the mandatory fields and builds the message or the failure. */
-export function finishMessage(head: Head, body: Uint8Array): SipParseResult {
+export function finishMessage(head: SipHead, body: Uint8Array): SipParseResult {
   if (head.problem?.kind === 'garbage') return { ok: false, failure: { ...head.problem, partial: null } };
   noteMissing(head);
   const message = head.status === 0 ? new ParsedRequest(head, body) : new ParsedResponse(head, body);
@@ -65,10 +65,10 @@ export function finishMessage(head: Head, body: Uint8Array): SipParseResult {
   const { problem } = head;
   if (problem === null) return { ok: true, message };
   const partial = message.kind === 'request' && via !== null ? message : null;
-  return { ok: false, failure: { ...problem, answer: partial === null ? null : problem.answer, partial } };
+  return { ok: false, failure: { ...problem, responseStatus: partial === null ? null : problem.responseStatus, partial } };
 }
 
-function readVia(head: Head, value: string): Via | null {
+function readVia(head: SipHead, value: string): Via | null {
   const via = parseVia(value);
   if (via === null) noteProblem(head, 'via', excerpt(value));
   return via ?? parseSentBy(value);
@@ -78,7 +78,7 @@ function readVia(head: Head, value: string): Via | null {
  * Checks the mandatory fields (RFC 3261, 8.1.1). Max-Forwards is not required, because RFC 2543 did not require it (RFC
  * 4475, 3.4.1). An empty Call-ID counts as missing.
  */
-function noteMissing(head: Head): void {
+function noteMissing(head: SipHead): void {
   if (head.via === null) noteProblem(head, 'missing-header', 'via');
   if (head.from === null) noteProblem(head, 'missing-header', 'from');
   if (head.to === null) noteProblem(head, 'missing-header', 'to');
@@ -87,7 +87,7 @@ function noteMissing(head: Head): void {
 }
 
 /** CSeq = 1*DIGIT LWS Method. The number must fit in 32 bits (20.16), and the method must match the request's (8.1.1.5). */
-function readCSeq(head: Head, text: string, message: { cseq: number; cseqMethod: string }): void {
+function readCSeq(head: SipHead, text: string, message: { cseq: number; cseqMethod: string }): void {
   const numberTo = tokenEnd(text, 0);
   const methodFrom = skipSpace(text, numberTo);
   const cseq = readNumber(text, 0, numberTo, CSEQ_MAX);
@@ -99,7 +99,7 @@ function readCSeq(head: Head, text: string, message: { cseq: number; cseqMethod:
 }
 
 /** Returns the tag of a From or To. The address is only scanned to find its end. */
-function tagOf(head: Head, name: string, value: string): string {
+function tagOf(head: SipHead, name: string, value: string): string {
   let at = addressEnd(value);
   while (at >= 0 && at < value.length) {
     at = value.charCodeAt(at) === SEMICOLON ? readParameter(value, at, slot) : -1;

@@ -2,7 +2,7 @@
 // can be lazy, and so that all messages share one object shape, which keeps their readers fast.
 
 import type { HeaderFields, SipHeader } from './fields.ts';
-import type { Head } from './head.ts';
+import type { SipHead } from './head.ts';
 import type { SipRequest, SipResponse, Via } from './message.ts';
 
 const noVia: Via = { transport: '', host: '', port: null, branch: '', rport: undefined, received: null, text: '' };
@@ -18,7 +18,7 @@ abstract class ParsedMessage {
   toTag = '';
   via = noVia;
 
-  constructor(head: Head, body: Uint8Array) {
+  constructor(head: SipHead, body: Uint8Array) {
     this.fields = head.fields;
     this.body = body;
     this.callId = head.callId ?? '';
@@ -34,7 +34,7 @@ export class ParsedRequest extends ParsedMessage implements SipRequest {
   readonly method: string;
   readonly uri: string;
 
-  constructor(head: Head, body: Uint8Array) {
+  constructor(head: SipHead, body: Uint8Array) {
     super(head, body);
     this.method = head.method;
     this.uri = head.uri;
@@ -46,7 +46,7 @@ export class ParsedResponse extends ParsedMessage implements SipResponse {
   readonly status: number;
   readonly reason: string;
 
-  constructor(head: Head, body: Uint8Array) {
+  constructor(head: SipHead, body: Uint8Array) {
     super(head, body);
     this.status = head.status;
     this.reason = head.reason;

@@ -128,8 +128,8 @@ function contentProblem(request: SipRequest, { contentTypes }: ServerCapabilitie
 
 /** An INVITE whose sender does not accept SDP cannot be answered (RFC 3261, 21.4.7). */
 function acceptProblem(request: SipRequest, { contentTypes }: ServerCapabilities): RequestProblem | null {
-  const isTold = request.method === 'INVITE' && headerOf(request, 'accept') !== undefined;
-  if (!isTold || !contentTypes.includes('application/sdp')) return null;
+  const hasAccept = request.method === 'INVITE' && headerOf(request, 'accept') !== undefined;
+  if (!hasAccept || !contentTypes.includes('application/sdp')) return null;
   const ranges = headerValues(request, 'accept').map((value) => parseMediaType(value)?.type);
   if (ranges.some((range) => range === 'application/sdp' || range === 'application/*' || range === '*/*')) return null;
   return problem(406, [{ name: 'warning', value: '399 quilt-swarm "Accept has no application/sdp"' }]);

@@ -5,7 +5,7 @@
 /** A value as written: a token, a host, or a quoted string with its quotes. Null for a parameter without a value. */
 export type ParameterValue = string | null;
 /** Parameters in order, with lower-case names because they are case-insensitive (RFC 3261, 7.3.1). */
-export type Parameters = ReadonlyMap<string, ParameterValue>;
+export type SipParameters = ReadonlyMap<string, ParameterValue>;
 
 const SPACE = 0x20;
 const TAB = 0x09;
@@ -78,7 +78,7 @@ export function readNumber(text: string, from: number, to: number, max: number):
 }
 
 /** Parses the whole text like `readNumber`. */
-export const numberOf = (text: string, max: number): number => readNumber(text, 0, text.length, max);
+export const parseSipNumber = (text: string, max: number): number => readNumber(text, 0, text.length, max);
 
 /** Returns the index after the quoted string that starts at `at`, or -1 if it is unterminated. */
 export function quotedEnd(text: string, at: number): number {
@@ -150,13 +150,13 @@ function unquotedEnd(text: string, at: number): number {
   return end;
 }
 
-const noParameters: Parameters = new Map();
+const noParameters: SipParameters = new Map();
 
 /**
  * Parses all parameters from `at` to the end of `text`. The first of duplicate names wins. Returns null if they are
  * malformed or followed by other text.
  */
-export function parametersFrom(text: string, at: number): Parameters | null {
+export function parametersFrom(text: string, at: number): SipParameters | null {
   let next = skipSpace(text, at);
   if (next === text.length) return noParameters;
   const parameters = new Map<string, ParameterValue>();
@@ -170,7 +170,7 @@ export function parametersFrom(text: string, at: number): Parameters | null {
   return parameters;
 }
 
-export function formatParameters(parameters: Parameters): string {
+export function formatParameters(parameters: SipParameters): string {
   let text = '';
   for (const [name, value] of parameters) text += value === null ? `;${name}` : `;${name}=${value}`;
   return text;

@@ -1,17 +1,17 @@
 // Compares URIs for equivalence (RFC 3261, 19.1.4).
 
-import type { Parameters, ParameterValue } from './text.ts';
+import type { ParameterValue, SipParameters } from './text.ts';
 import { type SipUri, type TelUri, type Uri, withoutNeedlessEscapes } from './uri.ts';
 
 /** Parameters that must be in both URIs or in neither. Others are compared only if both have them. */
-const telling = ['transport', 'user', 'ttl', 'method', 'maddr'];
+const significantParameters = ['transport', 'user', 'ttl', 'method', 'maddr'];
 
 const caseless = (text: string | null): string | null => (text === null ? null : withoutNeedlessEscapes(text).toLowerCase());
 const isSameText = (one: string | null, other: string | null): boolean =>
   one === other || (one !== null && other !== null && withoutNeedlessEscapes(one) === withoutNeedlessEscapes(other));
 
-function isSameParameters(one: Parameters, other: Parameters): boolean {
-  for (const name of telling) if (one.has(name) !== other.has(name)) return false;
+function isSameParameters(one: SipParameters, other: SipParameters): boolean {
+  for (const name of significantParameters) if (one.has(name) !== other.has(name)) return false;
   for (const [name, value] of one) {
     const counterpart: ParameterValue | undefined = other.get(name);
     if (counterpart !== undefined && caseless(counterpart) !== caseless(value)) return false;

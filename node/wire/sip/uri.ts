@@ -7,11 +7,11 @@ import {
   characterTable,
   formatParameters,
   hostEnd,
-  type Parameters,
   type ParameterValue,
   PORT_MAX,
   readNumber,
   runEnd,
+  type SipParameters,
   unbracketed,
 } from './text.ts';
 
@@ -25,7 +25,7 @@ export interface SipUri {
   readonly host: string;
   readonly port: number | null;
   /** Names are in lower case and without needless escapes (`%6C%72` is `lr`). Values are as written. */
-  readonly parameters: Parameters;
+  readonly parameters: SipParameters;
   /** The headers after the question mark, as written. */
   readonly headers: ReadonlyArray<readonly [name: string, value: string]>;
 }
@@ -34,7 +34,7 @@ export interface TelUri {
   readonly kind: 'tel';
   /** As written, with its visual separators. */
   readonly number: string;
-  readonly parameters: Parameters;
+  readonly parameters: SipParameters;
 }
 
 export interface OtherUri {
@@ -58,7 +58,7 @@ const parameterTable = escapable('[]/:&+$');
 const headerTable = escapable('[]/?:+$');
 const telNumberTable = characterTable('+0123456789abcdefABCDEF*#-.()');
 const unreservedTable = characterTable(unreserved);
-const noParameters: Parameters = new Map();
+const noParameters: SipParameters = new Map();
 
 /** Parses a URI as it appears in a Request-URI or between angle brackets. Returns null if it is malformed. */
 export function parseUri(text: string): Uri | null {
@@ -71,7 +71,7 @@ export function parseUri(text: string): Uri | null {
 }
 
 /** Whether `text` has only characters from the table, with two hexadecimal digits after each %. */
-function isWritten(text: string, table: Uint8Array): boolean {
+function isValidEscaped(text: string, table: Uint8Array): boolean {
   if (runEnd(text, 0, table) !== text.length) return false;
   return !text.includes('%') || !/%(?![0-9a-f]{2})/i.test(text);
 }
@@ -84,7 +84,7 @@ function parseSipUri(text: string, from: number, scheme: 'sip' | 'sips'): SipUri
     const colon = text.indexOf(':', from);
     user = text.slice(from, colon >= 0 && colon < at ? colon : at);
     password = colon >= 0 && colon < at ? text.slice(colon + 1, at) : null;
-    if (user === '' || !isWritten(user, userTable) || !isWritten(password ?? '', passwordTable)) return null;
+    if (user === '' || !isValidEscaped(user, userTable) || !isValidEscaped(password ?? '', passwordTable)) return null;
   }
   const hostFrom = at < 0 ? from : at + 1;
   let next = hostEnd(text, hostFrom);
@@ -106,7 +106,7 @@ function parseSipUri(text: string, from: number, scheme: 'sip' | 'sips'): SipUri
 }
 
 /** Parses the `;name=value` list from `from` to `to`. Duplicate names are invalid. */
-function parseParameters(text: string, from: number, to: number): Parameters | null {
+function parseParameters(text: string, from: number, to: number): SipParameters | null {
   if (from === to) return noParameters;
   if (text.charCodeAt(from) !== SEMICOLON) return null;
   const parameters = new Map<string, ParameterValue>();
@@ -114,7 +114,7 @@ function parseParameters(text: string, from: number, to: number): Parameters | n
     const equals = part.indexOf('=');
     const name = equals < 0 ? part : part.slice(0, equals);
     const value = equals < 0 ? null : part.slice(equals + 1);
-    if (name === '' || value === '' || !isWritten(name, parameterTable) || !isWritten(value ?? '', parameterTable)) return null;
+    if (name === '' || value === '' || !isValidEscaped(name, parameterTable) || !isValidEscaped(value ?? '', parameterTable)) return null;
     const key = withoutNeedlessEscapes(name).toLowerCase();
     if (parameters.has(key)) return null;
     parameters.set(key, value);
@@ -128,7 +128,7 @@ function parseHeaders(text: string): Array<readonly [string, string]> | null {
     const equals = part.indexOf('=');
     const name = part.slice(0, Math.max(equals, 0));
     const value = part.slice(equals + 1);
-    if (name === '' || !isWritten(name, headerTable) || !isWritten(value, headerTable)) return null;
+    if (name === '' || !isValidEscaped(name, headerTable) || !isValidEscaped(value, headerTable)) return null;
     headers.push([name, value]);
   }
   return headers;
@@ -191,7 +191,7 @@ const TRUNK_ZERO = /^(\D*(?:\+|00)[^(]*)\(0\)/;
  * Converts a value from a data table to a user part. A phone number loses its visual separators (RFC 3966, 5.1.1), and
  * other text is escaped. Existing escapes are kept.
  */
-export function listedUser(text: string): string {
+export function toUserPart(text: string): string {
   if (PRINTED_NUMBER.test(text)) return text.replace(TRUNK_ZERO, '$1').replace(/[^+\d]/g, '');
   return text
     .split(/(%[\da-f]{2})/i)

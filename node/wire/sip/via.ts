@@ -4,13 +4,13 @@
 import type { SipResponse, Via } from './message.ts';
 import {
   hostEnd,
-  numberOf,
   type ParameterSlot,
-  type Parameters,
   PORT_MAX,
   parametersFrom,
+  parseSipNumber,
   readNumber,
   readParameter,
+  type SipParameters,
   skipSpace,
   tokenEnd,
   trimmed,
@@ -92,7 +92,7 @@ function readParameters(value: string, via: WritableVia): boolean {
     if (slot.name === 'branch') via.branch = slot.value ?? '';
     else if (slot.name === 'received') via.received = slot.value === null ? null : unbracketed(slot.value);
     else if (slot.name === 'rport') {
-      via.rport = slot.value === null ? null : numberOf(slot.value, PORT_MAX);
+      via.rport = slot.value === null ? null : parseSipNumber(slot.value, PORT_MAX);
       if (via.rport === -1) return false;
     }
   }
@@ -103,7 +103,7 @@ function readParameters(value: string, via: WritableVia): boolean {
 const slot: ParameterSlot = { name: '', value: null };
 
 /** Returns all parameters of a Via, including the rarely needed ones (maddr, ttl, keep, alias). */
-export function viaParametersOf(via: Via): Parameters {
+export function viaParametersOf(via: Via): SipParameters {
   const semicolon = via.text.indexOf(';');
   return (semicolon < 0 ? null : parametersFrom(via.text, semicolon)) ?? new Map();
 }

@@ -94,7 +94,7 @@ export function writeResponse(request: SipRequest, parts: ResponseParts): Buffer
   for (const { name, value } of request.headers) {
     switch (name) {
       case 'via':
-        head += header(name, isTopVia ? answeredVia(request.via, value, parts) : value);
+        head += header(name, isTopVia ? responseVia(request.via, value, parts) : value);
         isTopVia = false;
         break;
       case 'to':
@@ -120,10 +120,10 @@ export function writeResponse(request: SipRequest, parts: ResponseParts): Buffer
 }
 
 /** Returns the top Via for the response. `value` is the whole field, which may have further values. */
-function answeredVia(via: Via, value: string, { receivedHost, rport }: ResponseParts): string {
+function responseVia(via: Via, value: string, { receivedHost, rport }: ResponseParts): string {
   if (receivedHost === undefined || (via.rport === undefined && via.received === null && via.host === receivedHost)) return value;
-  const asked = via.rport !== undefined && rport !== undefined ? `;rport=${rport}` : '';
-  return `${withoutSource(via.text)}${asked};received=${receivedHost}${value.slice(via.text.length)}`;
+  const rportParameter = via.rport !== undefined && rport !== undefined ? `;rport=${rport}` : '';
+  return `${withoutSource(via.text)}${rportParameter};received=${receivedHost}${value.slice(via.text.length)}`;
 }
 
 /** Removes any existing `rport` and `received` parameters. */

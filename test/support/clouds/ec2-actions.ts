@@ -3,7 +3,7 @@
 // ec2-launch.ts.
 
 import { launch, templateData } from './ec2-launch.ts';
-import { DEFAULT_VPC, type FakeInstance, hasFilters, MACHINE_TYPES, pageOf, type Region, tagsFor, wireTags } from './ec2-region.ts';
+import { DEFAULT_VPC, type FakeInstance, MACHINE_TYPES, matchesFilters, pageOf, type Region, tagsFor, wireTags } from './ec2-region.ts';
 import { Ec2Error, type Input, part, parts, text, texts } from './ec2-wire.ts';
 
 export type Action = (region: Region, input: Input) => Input;
@@ -33,8 +33,8 @@ function describeInstances(region: Region, input: Input): Input {
   if (ids.length > 0 && input.MaxResults !== undefined)
     throw new Ec2Error('InvalidParameterCombination', 'The parameter instancesSet cannot be used with the parameter maxResults');
   const named = ids.map((id) => region.known(id));
-  const all = (ids.length > 0 ? named : [...region.instances.values()].filter((each) => region.isSeen(each))).filter(({ id, tags }) =>
-    hasFilters(input, tags, { 'instance-id': id }),
+  const all = (ids.length > 0 ? named : [...region.instances.values()].filter((each) => region.isVisible(each))).filter(({ id, tags }) =>
+    matchesFilters(input, tags, { 'instance-id': id }),
   );
   const { items, nextToken } = pageOf(input, all, region.limits.page);
   return { reservationSet: items.map((each) => ({ instancesSet: [wireInstance(region, each)] })), nextToken };
@@ -85,14 +85,14 @@ function authorizeIngress(region: Region, input: Input): Input {
 }
 
 function describeSecurityGroups(region: Region, input: Input): Input {
-  const seen = [...region.groups.values()].filter((group) => region.isGroupSeen(group));
-  const all = seen.filter(({ name, vpc, tags }) => hasFilters(input, tags, { 'group-name': name, 'vpc-id': vpc }));
+  const seen = [...region.groups.values()].filter((group) => region.isGroupVisible(group));
+  const all = seen.filter(({ name, vpc, tags }) => matchesFilters(input, tags, { 'group-name': name, 'vpc-id': vpc }));
   const { items, nextToken } = pageOf(input, all, region.limits.page);
   return { securityGroupInfo: items.map(({ id, name, tags }) => ({ groupId: id, groupName: name, tagSet: wireTags(tags) })), nextToken };
 }
 
 function describeSubnets(region: Region, input: Input): Input {
-  const all = [...region.subnets].filter(([id]) => hasFilters(input, new Map(), { 'subnet-id': id }));
+  const all = [...region.subnets].filter(([id]) => matchesFilters(input, new Map(), { 'subnet-id': id }));
   return {
     subnetSet: all.map(([subnetId, { vpc, zone }]) => ({ subnetId, vpcId: vpc, availabilityZone: zone, availableIpAddressCount: '251' })),
   };
@@ -140,7 +140,7 @@ function associateAddress(region: Region, input: Input): Input {
 }
 
 function describeAddresses(region: Region, input: Input): Input {
-  const all = [...region.addresses.values()].filter(({ tags }) => hasFilters(input, tags));
+  const all = [...region.addresses.values()].filter(({ tags }) => matchesFilters(input, tags));
   return {
     addressesSet: all.map(({ id, ip, tags, association }) => ({
       allocationId: id,
@@ -168,7 +168,7 @@ function releaseAddress(region: Region, input: Input): Input {
 }
 
 function describeVolumes(region: Region, input: Input): Input {
-  const all = [...region.volumes.values()].filter(({ tags }) => hasFilters(input, tags));
+  const all = [...region.volumes.values()].filter(({ tags }) => matchesFilters(input, tags));
   const { items, nextToken } = pageOf(input, all, region.limits.page);
   return {
     volumeSet: items.map((each) => ({ volumeId: each.id, status: region.volumeState(each), tagSet: wireTags(each.tags) })),

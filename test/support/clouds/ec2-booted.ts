@@ -3,7 +3,7 @@
 // container. The mock's clock runs faster than real time, to skip the half minute that EC2 takes to remove an instance.
 
 import { wallNowMs } from '../../../node/adapters/clock.ts';
-import type { BootLab, Machine } from '../../../tools/lab/boot/machines.ts';
+import type { BootLab, LabMachine } from '../../../tools/lab/boot/machines.ts';
 import { type FakeEc2, KEY_ID, startFakeEc2 } from './ec2.ts';
 import { type FakeInstance, MACHINE_TYPES, type Region } from './ec2-region.ts';
 import { text } from './ec2-wire.ts';
@@ -18,7 +18,7 @@ export interface BootedEc2 {
   readonly account: Region;
   /** Environment variables for the `launch` command. */
   readonly environment: Readonly<Record<string, string>>;
-  readonly machines: ReadonlyMap<string, Machine>;
+  readonly machines: ReadonlyMap<string, LabMachine>;
   close(): Promise<void>;
 }
 
@@ -26,7 +26,7 @@ export async function startBootedEc2(lab: BootLab): Promise<BootedEc2> {
   const fake = await startFakeEc2();
   fake.dateBy(wallNowMs);
   const account = fake.region(BOOTED_REGION);
-  const machines = new Map<string, Machine>();
+  const machines = new Map<string, LabMachine>();
   account.host = {
     start(instance: FakeInstance) {
       const machine = lab.boot({ userData: Buffer.from(text(instance.request, 'UserData'), 'base64').toString() });

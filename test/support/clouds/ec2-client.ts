@@ -2,13 +2,13 @@
 // AWS SDK, and provides an independent parser for the mock's responses. Its signature is well-formed but not valid. As
 // in the SDK, an error's name is the AWS error code.
 
-import type { OnVendorTime, SendToEc2 } from '../../../bootstrap/clouds/aws/shapes.ts';
+import type { OnProviderTime, SendToEc2 } from '../../../bootstrap/clouds/aws/shapes.ts';
 
-export interface ClientInit {
+export interface MinimalEc2ClientInit {
   readonly url: string;
   readonly region: string;
   readonly keyId: string;
-  readonly onVendorTime?: OnVendorTime;
+  readonly onVendorTime?: OnProviderTime;
 }
 
 /** Members whose wire names differ from their API names. */
@@ -48,7 +48,7 @@ const READ: Readonly<Record<string, string>> = {
   spotPriceHistorySet: 'SpotPriceHistory',
 };
 
-export function smallClient({ url, region, keyId, onVendorTime }: ClientInit): SendToEc2 {
+export function minimalEc2Client({ url, region, keyId, onVendorTime }: MinimalEc2ClientInit): SendToEc2 {
   const send = async (name: string, input: object): Promise<unknown> => {
     const form = new URLSearchParams({ Action: name, Version: '2016-11-15' });
     flatten(form, '', input);

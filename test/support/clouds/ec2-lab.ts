@@ -6,20 +6,20 @@ import { createRequire } from 'node:module';
 import type { Cloud, CloudComponents } from '../../../bootstrap/cloud.ts';
 import { cloudType, createAwsCloud } from '../../../bootstrap/clouds/aws/index.ts';
 import { subnetIdsFrom } from '../../../bootstrap/clouds/aws/network.ts';
-import { extrasFrom } from '../../../bootstrap/clouds/aws/operator-extras.ts';
-import type { FaultyCloudLab } from '../../compliance/cloud-faults.ts';
+import { readLaunchSettings } from '../../../bootstrap/clouds/aws/operator-extras.ts';
+import type { FaultyCloudHarness } from '../../compliance/cloud-faults.ts';
 import { type FakeEc2, KEY_ID, startFakeEc2 } from './ec2.ts';
-import { smallClient } from './ec2-client.ts';
+import { minimalEc2Client } from './ec2-client.ts';
 import type { Region } from './ec2-region.ts';
 
-export type Client = 'library' | 'small';
+export type Ec2ClientKind = 'library' | 'small';
 export const LAB_REGION = 'eu-central-1';
 export const LAB_TYPE = 'c7i.large';
-const LOOK_MS = 2_000;
-const LOOKS_MAX = 300;
+const POLL_MS = 2_000;
+const POLLS_MAX = 300;
 
 /** True if the AWS SDK is installed. Otherwise, test titles note its absence. */
-export const hasLibrary = ((): boolean => {
+export const hasAwsSdk = ((): boolean => {
   try {
     return createRequire(import.meta.url).resolve('@aws-sdk/client-ec2') !== '';
   } catch {
@@ -27,7 +27,7 @@ export const hasLibrary = ((): boolean => {
   }
 })();
 
-export interface Ec2Lab extends FaultyCloudLab {
+export interface Ec2Harness extends FaultyCloudHarness {
   readonly fake: FakeEc2;
   readonly account: Region;
 }
@@ -58,16 +58,16 @@ export function componentsOf(fake: FakeEc2, more: Variables = {}): CloudComponen
   };
 }
 
-export async function openCloud(fake: FakeEc2, client: Client, more: Variables = {}): Promise<Cloud> {
+export async function openCloud(fake: FakeEc2, client: Ec2ClientKind, more: Variables = {}): Promise<Cloud> {
   const components = componentsOf(fake, more);
   const { environment } = components;
   if (client === 'small') {
-    const [extras, subnetIds] = [extrasFrom(environment), subnetIdsFrom(environment)];
+    const [extras, subnetIds] = [readLaunchSettings(environment), subnetIdsFrom(environment)];
     if ('code' in extras || 'code' in subnetIds) throw new Error('invalid environment variables');
     const keyId = environment('AWS_ACCESS_KEY_ID') ?? '';
     return createAwsCloud({
       ...components,
-      sendTo: (region, onVendorTime) => smallClient({ url: fake.url, region, keyId, onVendorTime }),
+      sendTo: (region, onVendorTime) => minimalEc2Client({ url: fake.url, region, keyId, onVendorTime }),
       extras,
       subnetIds,
     });
@@ -77,7 +77,7 @@ export async function openCloud(fake: FakeEc2, client: Client, more: Variables =
   return opened.value;
 }
 
-export async function openEc2Lab(client: Client): Promise<Ec2Lab> {
+export async function openEc2Harness(client: Ec2ClientKind): Promise<Ec2Harness> {
   const fake = await startFakeEc2();
   const account = fake.region(LAB_REGION);
   return {
@@ -90,21 +90,21 @@ export async function openEc2Lab(client: Client): Promise<Ec2Lab> {
     reopen: () => openCloud(fake, client),
     count: async () => account.alive().length,
     async until(predicate) {
-      for (let look = 0; look < LOOKS_MAX; look++) {
+      for (let poll = 0; poll < POLLS_MAX; poll++) {
         if (await predicate()) return;
-        fake.advance(LOOK_MS);
+        fake.advance(POLL_MS);
       }
-      throw new Error(`condition not met after ${LOOKS_MAX} polls: ${account.leftovers().join(' ')}`);
+      throw new Error(`condition not met after ${POLLS_MAX} polls: ${account.leftovers().join(' ')}`);
     },
     cutAfter: (calls) => fake.cutAfter(calls),
-    mend: () => fake.mend(),
+    restore: () => fake.mend(),
     calls: () => fake.log.length,
     atCall: (call, act) => fake.atCall(fake.log.length + call, act),
     leftovers: async () => account.leftovers(),
     allow(machines) {
       for (const zone of account.zones) account.capacity.set(`on-demand/${LAB_TYPE}/${zone}`, zone.endsWith('a') ? machines : 0);
     },
-    addStranger: async () => account.addStranger(),
+    addUnrelatedInstance: async () => account.addForeignInstance(),
     close: () => fake.close(),
   };
 }

@@ -154,11 +154,11 @@ function makeOne(region: Region, input: Input, { type, zone, isSpot }: Pick<Fake
     groups,
     madeMs: region.clock(),
     number: region.number(),
-    reason: region.stillborn,
+    reason: region.launchFailureReason,
     request: input,
     tags: tagsFor(input, 'instance', TAGGED),
     hasPublicAddress: interfaces.some((each) => each.AssociatePublicIpAddress === 'true'),
-    endedMs: region.stillborn === '' ? null : region.clock() + 1,
+    endedMs: region.launchFailureReason === '' ? null : region.clock() + 1,
   };
   region.instances.set(id, instance);
   const template = text(part(input, 'LaunchTemplate'), 'LaunchTemplateName');

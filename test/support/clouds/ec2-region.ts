@@ -54,10 +54,10 @@ export interface FakeVolume {
 /** Time from the launch request until an instance is running. */
 const BOOT_MS = 12_000;
 /** Time until a new instance appears in API responses. */
-const SEEN_MS = 3_000;
+const VISIBLE_AFTER_MS = 3_000;
 /** Time from the terminate request until an instance is terminated. */
-const GOING_MS = 30_000;
-const GROUP_SEEN_MS = 1_500;
+const SHUTDOWN_MS = 30_000;
+const GROUP_VISIBLE_AFTER_MS = 1_500;
 const ZONES = ['a', 'b', 'c'];
 export const DEFAULT_VPC = 'vpc-1';
 
@@ -93,9 +93,9 @@ export class Region {
   /** Remaining capacity in instances, keyed by market/type/zone. A missing key means unlimited. */
   readonly capacity = new Map<string, number>();
   /** If set, new instances terminate with this reason before they are listed. */
-  stillborn = '';
+  launchFailureReason = '';
   bootMs = BOOT_MS;
-  seenMs = SEEN_MS;
+  visibleAfterMs = VISIBLE_AFTER_MS;
   hasDefaultVpc = true;
   host: InstanceHost | null = null;
   #made = 0;
@@ -119,14 +119,14 @@ export class Region {
 
   stateOf({ madeMs, endedMs }: FakeInstance): StateName {
     const now = this.clock();
-    if (endedMs !== null && now >= endedMs) return now - endedMs >= GOING_MS ? 'terminated' : 'shutting-down';
+    if (endedMs !== null && now >= endedMs) return now - endedMs >= SHUTDOWN_MS ? 'terminated' : 'shutting-down';
     return now - madeMs >= this.bootMs ? 'running' : 'pending';
   }
-  isSeen({ madeMs }: FakeInstance): boolean {
-    return this.clock() - madeMs >= this.seenMs;
+  isVisible({ madeMs }: FakeInstance): boolean {
+    return this.clock() - madeMs >= this.visibleAfterMs;
   }
-  isGroupSeen({ madeMs }: FakeGroup): boolean {
-    return this.clock() - madeMs >= GROUP_SEEN_MS;
+  isGroupVisible({ madeMs }: FakeGroup): boolean {
+    return this.clock() - madeMs >= GROUP_VISIBLE_AFTER_MS;
   }
   /** Returns the instances that are neither terminating nor scheduled to terminate. */
   alive(): FakeInstance[] {
@@ -143,14 +143,14 @@ export class Region {
   known(id: string): FakeInstance {
     if (!/^i-([0-9a-f]{8}|[0-9a-f]{17})$/.test(id)) throw new Ec2Error('InvalidInstanceID.Malformed', `Invalid id: "${id}"`);
     const instance = this.instances.get(id);
-    if (instance === undefined || !this.isSeen(instance))
+    if (instance === undefined || !this.isVisible(instance))
       throw new Ec2Error('InvalidInstanceID.NotFound', `The instance ID '${id}' does not exist`);
     return instance;
   }
   group(id: string): FakeGroup {
     if (!/^sg-([0-9a-f]{8}|[0-9a-f]{17})$/.test(id)) throw new Ec2Error('InvalidGroupId.Malformed', `Invalid id: "${id}"`);
     const group = this.groups.get(id);
-    if (group === undefined || !this.isGroupSeen(group))
+    if (group === undefined || !this.isGroupVisible(group))
       throw new Ec2Error('InvalidGroup.NotFound', `The security group '${id}' does not exist`);
     return group;
   }
@@ -161,7 +161,7 @@ export class Region {
   }
 
   /** Adds an instance that does not belong to quilt-swarm, and returns its ID. */
-  addStranger(): string {
+  addForeignInstance(): string {
     const id = this.id('i');
     const tags = new Map([['Name', 'not ours']]);
     const plain = { type: 't3.micro', zone: `${this.name}a`, isSpot: false, groups: [], hasPublicAddress: false, reason: '', request: {} };
@@ -201,7 +201,7 @@ export function tagsFor(input: Input, kind: string, allowed: readonly string[]):
  * Evaluates the filters of a request. Unknown filters are rejected so that a misspelled name cannot match everything.
  * `fields` holds the filterable attributes other than tags.
  */
-export function hasFilters(input: Input, tags: Tags, fields: Readonly<Record<string, string>> = {}): boolean {
+export function matchesFilters(input: Input, tags: Tags, fields: Readonly<Record<string, string>> = {}): boolean {
   return parts(input, 'Filter').every((filter) => {
     const name = text(filter, 'Name');
     const values = (filter.Value ?? []) as readonly string[];

@@ -58,7 +58,7 @@ function xmlOf(name: string, value: Wire | undefined): string {
     .join('')}</${name}>`;
 }
 
-export function answerXml(action: string, output: Input, requestId: string): string {
+export function responseXml(action: string, output: Input, requestId: string): string {
   const body = Object.entries({ requestId, ...output }).map(([key, value]) => xmlOf(key, value));
   return `<?xml version="1.0" encoding="UTF-8"?>\n<${action}Response xmlns="http://ec2.amazonaws.com/doc/2016-11-15/">${body.join('')}</${action}Response>`;
 }

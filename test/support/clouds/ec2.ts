@@ -7,7 +7,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { ACTIONS } from './ec2-actions.ts';
 import { Region } from './ec2-region.ts';
-import { answerXml, Ec2Error, errorXml, type Input, readForm, text } from './ec2-wire.ts';
+import { Ec2Error, errorXml, type Input, readForm, responseXml, text } from './ec2-wire.ts';
 
 export const KEY_ID = 'AKIDEXAMPLE';
 /** Access key of a second, empty account. */
@@ -80,7 +80,7 @@ export async function startFakeEc2(): Promise<FakeEc2> {
     return found;
   };
   const server = createServer((request, response) => {
-    void answer({ account, regions, others, ...shared }, request, response);
+    void handleRequest({ account, regions, others, ...shared }, request, response);
   });
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening));
   return {
@@ -120,7 +120,7 @@ interface Context extends Pick<FakeEc2, 'faults' | 'used' | 'denied' | 'log'> {
   readonly others: ReadonlyMap<string, Region>;
 }
 
-async function answer(context: Context, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function handleRequest(context: Context, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { account, log } = context;
   let body = '';
   request.setEncoding('utf8');
@@ -138,15 +138,15 @@ async function answer(context: Context, request: IncomingMessage, response: Serv
     log.push(action);
     context.acts.get(log.length)?.();
     const fault = takeFault(context, action);
-    if (fault?.when === 'after') carryOut(context, action, input, request);
+    if (fault?.when === 'after') execute(context, action, input, request);
     if (fault?.code === 'drop') return void request.socket.destroy();
     if (fault?.code === 'page') {
       return void response.writeHead(502, { 'content-type': 'text/html' }).end(PROXY_PAGE);
     }
     if (fault !== undefined) throw new Ec2Error(fault.code, 'injected by the test', fault.status ?? 400);
-    const output = carryOut(context, action, input, request);
+    const output = execute(context, action, input, request);
     if (account.callsLeft === 0) return void request.socket.destroy();
-    response.writeHead(200, headers).end(answerXml(action, output, requestId));
+    response.writeHead(200, headers).end(responseXml(action, output, requestId));
   } catch (error) {
     if (account.callsLeft === 0) return void request.socket.destroy();
     const known = error instanceof Ec2Error ? error : new Ec2Error('InternalError', (error as Error).stack ?? '', 500);
@@ -160,7 +160,7 @@ function takeFault({ faults }: Context, action: string): Fault | undefined {
   return fault;
 }
 
-function carryOut({ account, regions, others, used, denied }: Context, action: string, input: Input, request: IncomingMessage): Input {
+function execute({ account, regions, others, used, denied }: Context, action: string, input: Input, request: IncomingMessage): Input {
   const { keyId, region: name } = signerOf(request);
   if (action === 'GetCallerIdentity') return { GetCallerIdentityResult: { Account: ACCOUNTS[keyId] } };
   const region = (keyId === KEY_ID ? regions : others).get(name);

@@ -1,6 +1,6 @@
 // Shared helpers for the GCE tests: a provider connected to the mock, and a valid launch request.
 
-import type { Cloud, Instance, LaunchOrder } from '../../../bootstrap/cloud.ts';
+import type { Cloud, CloudLaunchRequest, Instance } from '../../../bootstrap/cloud.ts';
 import { cloudType } from '../../../bootstrap/clouds/gce/index.ts';
 import type { FakeGoogle } from './gce.ts';
 
@@ -14,7 +14,7 @@ export async function openGce(google: FakeGoogle): Promise<Cloud> {
   return opened.value;
 }
 
-export const gceOrder = (changes: Partial<LaunchOrder> = {}): LaunchOrder => ({
+export const gceLaunchRequest = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
   runId: 'run1',
   orderId: 'gce-0',
   expiresWallMs: 1_900_000_000_000,

@@ -51,11 +51,11 @@ export function routeOf(verb: string, path: string): Route | null {
 }
 
 /** Returns the schema violations in the query parameters. */
-export function queryComplaints({ name, query }: Method, given: URLSearchParams): string[] {
+export function queryViolations({ name, query }: Method, given: URLSearchParams): string[] {
   return [...given].flatMap(([key, value]) => {
     const type = query[key];
     if (type === undefined) return [`${name} has no parameter '${key}'`];
-    return complaints(
+    return violations(
       type,
       type === 'bool' ? value === 'true' : /int/.test(type) && !/64/.test(type) ? Number(value) : value,
       `${name}?${key}`,
@@ -64,7 +64,7 @@ export function queryComplaints({ name, query }: Method, given: URLSearchParams)
 }
 
 /** Returns the schema violations in a value of the given message type. */
-export const messageComplaints = (message: string, value: unknown): string[] => complaints(message, value, message);
+export const messageViolations = (message: string, value: unknown): string[] => violations(message, value, message);
 
 const isObject = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null && !Array.isArray(value);
 const isWhole = (value: unknown, bits: 32 | 64, isSigned: boolean): boolean => {
@@ -84,15 +84,15 @@ const scalars: Readonly<Record<string, (value: unknown) => boolean>> = {
   uint64: (value) => isWhole(value, 64, false),
 };
 
-function complaints(type: string, value: unknown, at: string): string[] {
+function violations(type: string, value: unknown, at: string): string[] {
   const said = JSON.stringify(value)?.slice(0, 80);
   if (type.endsWith('[]')) {
     if (!Array.isArray(value)) return [`${at} must be an array, not ${said}`];
-    return value.flatMap((each, index) => complaints(type.slice(0, -2), each, `${at}[${index}]`));
+    return value.flatMap((each, index) => violations(type.slice(0, -2), each, `${at}[${index}]`));
   }
   if (type.startsWith('map ')) {
     if (!isObject(value)) return [`${at} must be a map, not ${said}`];
-    return Object.entries(value).flatMap(([key, each]) => complaints(type.slice(4), each, `${at}.${key}`));
+    return Object.entries(value).flatMap(([key, each]) => violations(type.slice(4), each, `${at}.${key}`));
   }
   if (type.startsWith('enum ')) {
     const words = schema.enums[type.slice(5)];
@@ -106,6 +106,6 @@ function complaints(type: string, value: unknown, at: string): string[] {
   if (!isObject(value)) return [`${at} must be ${type}, not ${said}`];
   return Object.entries(value).flatMap(([key, each]) => {
     const field = Object.hasOwn(message, key) ? message[key] : undefined;
-    return field === undefined ? [`${at} has no field '${key}'`] : complaints(field, each, `${at}.${key}`);
+    return field === undefined ? [`${at} has no field '${key}'`] : violations(field, each, `${at}.${key}`);
   });
 }

@@ -23,7 +23,7 @@ import {
   SUBNETWORKS,
   ZONES,
 } from './gce-project.ts';
-import { messageComplaints, queryComplaints, type Route, routeOf } from './gce-schema.ts';
+import { messageViolations, queryViolations, type Route, routeOf } from './gce-schema.ts';
 import { GoogleLogins, type LoginName, loginFile, PROJECT } from './google-logins.ts';
 
 const BODY_BYTES_MAX = 4 * 1024 * 1024;
@@ -35,16 +35,16 @@ export interface FakeGoogle {
   readonly environment: Record<string, string | undefined>;
   readonly components: CloudComponents;
   /** Schema violations in requests and responses. */
-  readonly complaints: readonly string[];
+  readonly violations: readonly string[];
   /** Method names such as `Instances.Insert` in call order, including failed calls. */
   readonly calls: readonly string[];
-  readonly callsAtOnceMax: number;
-  readonly tokensGiven: number;
+  readonly concurrentCallsMax: number;
+  readonly tokensIssued: number;
   readonly sleptMs: readonly number[];
   /** Makes the next `count` API calls fail before they have any effect. */
   failNext(count: number, status: number, reason: string): void;
   /** Makes the next `count` calls of this method fail after they have taken effect. */
-  loseAnswers(count: number, method: string): void;
+  dropResponses(count: number, method: string): void;
   /** Handles an API call like `fetch`, but without a socket. */
   fetchApi(
     url: URL,
@@ -53,7 +53,7 @@ export interface FakeGoogle {
   /** Switches the client to these credentials and returns the path of their file. */
   login(name: LoginName): string;
   /** Revokes all tokens issued so far. */
-  endTokens(): void;
+  revokeTokens(): void;
   /** Makes the token endpoint reject requests with this error. */
   refuseTokens(error: string): void;
   /** Makes the next `count` impersonation or metadata server token requests fail with 502. */
@@ -80,12 +80,12 @@ class Fake {
     }
     const { method } = route;
     this.calls.push(method.name);
-    if (!this.logins.isGood(request.headers.authorization)) throw new GoogleError(401, 'authError', 'Invalid Credentials');
+    if (!this.logins.isAuthorized(request.headers.authorization)) throw new GoogleError(401, 'authError', 'Invalid Credentials');
     const failure = this.failures.shift();
     if (failure !== undefined) throw new GoogleError(failure.status, failure.reason, 'injected by the test');
     this.project.countCall(method.name);
     const body = text === '' ? undefined : (JSON.parse(text) as Json);
-    const wrong = [...queryComplaints(method, url.searchParams), ...(method.body === null ? [] : messageComplaints(method.body, body))];
+    const wrong = [...queryViolations(method, url.searchParams), ...(method.body === null ? [] : messageViolations(method.body, body))];
     if (method.body === null && body !== undefined) wrong.push(`${method.name} takes no body`);
     this.complaints.push(...wrong);
     if (wrong.length > 0) throw new GoogleError(400, 'badRequest', wrong.join('; '));
@@ -94,7 +94,7 @@ class Fake {
     if (route.parameters.project !== PROJECT && !method.name.startsWith('Images.') && !isOfNetwork)
       throw new GoogleError(403, 'forbidden', 'another project');
     const answer = this.answer(route, url.searchParams, body ?? {});
-    this.complaints.push(...messageComplaints(method.response, answer).map((complaint) => `answer: ${complaint}`));
+    this.complaints.push(...messageViolations(method.response, answer).map((complaint) => `answer: ${complaint}`));
     const lost = this.lost.indexOf(method.name);
     if (lost >= 0) {
       this.lost.splice(lost, 1);
@@ -299,13 +299,13 @@ export async function startFakeGoogle(): Promise<FakeGoogle> {
     project: fake.project,
     url: fake.url,
     environment,
-    complaints: fake.complaints,
+    violations: fake.complaints,
     calls: fake.calls,
     sleptMs,
-    get callsAtOnceMax() {
+    get concurrentCallsMax() {
       return fake.callsAtOnceMax;
     },
-    get tokensGiven() {
+    get tokensIssued() {
       return fake.logins.given;
     },
     login,
@@ -332,15 +332,15 @@ export async function startFakeGoogle(): Promise<FakeGoogle> {
     failNext(count, status, reason) {
       for (let index = 0; index < count; index++) fake.failures.push({ status, reason });
     },
-    loseAnswers(count, method) {
+    dropResponses(count, method) {
       for (let index = 0; index < count; index++) fake.lost.push(method);
     },
-    endTokens: () => fake.logins.endAll(),
+    revokeTokens: () => fake.logins.revokeAll(),
     refuseTokens(error) {
       fake.logins.refusal = error;
     },
     failTokens(count) {
-      fake.logins.badMoments = count;
+      fake.logins.pendingFailures = count;
     },
     async close() {
       vi.useRealTimers();

@@ -75,14 +75,14 @@ export class GoogleLogins {
   readonly #nowMs: () => number;
   given = 0;
   /** Number of upcoming token requests that fail with 502. Applies only to those that Google's library does not retry. */
-  badMoments = 0;
+  pendingFailures = 0;
   refusal: string | null = null;
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
   }
 
-  isGood(authorization: string | undefined): boolean {
+  isAuthorized(authorization: string | undefined): boolean {
     return this.#scopeOf(authorization) !== null;
   }
 
@@ -91,7 +91,7 @@ export class GoogleLogins {
     return token !== undefined && token.endsMs > this.#nowMs() ? token.scope : null;
   }
 
-  endAll(): void {
+  revokeAll(): void {
     this.#tokens.clear();
   }
 
@@ -113,20 +113,20 @@ export class GoogleLogins {
     if (may === null) throw new GoogleError(401, 'authError', 'Invalid Credentials');
     if (!/\/auth\/(cloud-platform|iam)$/.test(may))
       throw new GoogleError(403, 'forbidden', 'Request had insufficient authentication scopes.');
-    this.#failIfOrdered();
+    this.#failIfInjected();
     const { scope, lifetime } = JSON.parse(text) as { scope?: readonly string[]; lifetime?: string };
     if (scope?.length !== 1 || !scope[0]?.endsWith('/auth/compute') || lifetime !== '3600s') throw badRequest('INVALID_ARGUMENT');
-    const { access_token: accessToken } = this.#give(scope[0]);
+    const { access_token: accessToken } = this.#issueToken(scope[0]);
     return JSON.stringify({ accessToken, expireTime: new Date(this.#nowMs() + TOKEN_S * 1000).toISOString() });
   }
 
-  #failIfOrdered(): void {
-    if (this.badMoments === 0) return;
-    this.badMoments -= 1;
+  #failIfInjected(): void {
+    if (this.pendingFailures === 0) return;
+    this.pendingFailures -= 1;
     throw new GoogleError(502, 'backendError', 'a bad moment');
   }
 
-  #give(scope = 'https://www.googleapis.com/auth/cloud-platform'): Json {
+  #issueToken(scope = 'https://www.googleapis.com/auth/cloud-platform'): Json {
     this.given += 1;
     const token = `token-${this.given}`;
     this.#tokens.set(token, { endsMs: this.#nowMs() + TOKEN_S * 1000, scope });
@@ -139,7 +139,7 @@ export class GoogleLogins {
     const scope = isLogin ? undefined : this.#signedScope(form);
     const isRight = isLogin ? Object.entries(CLIENT).every(([name, value]) => form.get(name) === value) : scope !== null;
     if (!isRight) throw badRequest('invalid_grant');
-    return this.#give(scope ?? undefined);
+    return this.#issueToken(scope ?? undefined);
   }
 
   /**
@@ -171,14 +171,14 @@ export class GoogleLogins {
     };
     if (this.refusal !== null || Object.entries(wanted).some(([name, value]) => form.get(name) !== value))
       throw badRequest(this.refusal ?? 'invalid_request');
-    return { ...this.#give(form.get('scope') ?? ''), issued_token_type: 'urn:ietf:params:oauth:token-type:access_token' };
+    return { ...this.#issueToken(form.get('scope') ?? ''), issued_token_type: 'urn:ietf:params:oauth:token-type:access_token' };
   }
 
   #metadata(path: string, flavor: unknown): string {
     if (flavor !== 'Google') throw new GoogleError(403, 'forbidden', 'no Metadata-Flavor');
     if (path === 'project/project-id') return PROJECT;
     if (path !== 'instance/service-accounts/default/token') throw absent(path);
-    this.#failIfOrdered();
-    return JSON.stringify(this.#give());
+    this.#failIfInjected();
+    return JSON.stringify(this.#issueToken());
   }
 }

@@ -1,7 +1,7 @@
 // An in-memory cloud provider for fleet tests. It can list instances late, run out of capacity and stop responding at
 // the k-th call, as if the launcher had died. Calls are counted so that a test can try every kill point.
 
-import type { Cloud, Instance, LaunchOrder } from '../../../bootstrap/cloud.ts';
+import type { Cloud, CloudLaunchRequest, Instance } from '../../../bootstrap/cloud.ts';
 import { ok } from '../../../node/base/errors.ts';
 
 export class Killed extends Error {}
@@ -45,7 +45,7 @@ export function memoryCloud({ capacity, lagLooks = 0, killer, invalid = false, a
   const machines: MemoryCloud['machines'] = new Map();
   let guard = killer;
   const call = <T>(work: () => T): T => (guard === undefined ? work() : guard.call(work));
-  const make = (order: LaunchOrder, index: number): Instance => {
+  const make = (order: CloudLaunchRequest, index: number): Instance => {
     const id = `${order.orderId}-${index}`;
     const { runId, orderId, expiresWallMs, region } = order;
     const machine = {
@@ -79,11 +79,11 @@ export function memoryCloud({ capacity, lagLooks = 0, killer, invalid = false, a
       for (let index = 0; index < order.count; index++) {
         if (signal.aborted) break;
         if (machines.size >= capacity) {
-          return { instances, refusals: [{ code: 'QUILT_CLOUD_CAPACITY', message: 'no more machines', cause: 'capacity' }] };
+          return { instances, errors: [{ code: 'QUILT_CLOUD_CAPACITY', message: 'no more machines', cause: 'capacity' }] };
         }
         instances.push(call(() => make(order, index)));
       }
-      return { instances, refusals: [] };
+      return { instances, errors: [] };
     },
     async list({ region, runId }) {
       return call(() => {
@@ -98,7 +98,7 @@ export function memoryCloud({ capacity, lagLooks = 0, killer, invalid = false, a
     },
     async terminate(_filter, ids) {
       for (const id of ids) call(() => machines.delete(id));
-      return { ended: ids, refusals: [] };
+      return { terminated: ids, errors: [] };
     },
     check: async () => [],
   };

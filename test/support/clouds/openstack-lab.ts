@@ -2,13 +2,13 @@
 // clock instead of real time. There are three variants: OpenStack, Rackspace's classic cloud and Rackspace OpenStack
 // Flex.
 
-import type { Cloud, CloudComponents, CloudType, LaunchOrder } from '../../../bootstrap/cloud.ts';
+import type { Cloud, CloudComponents, CloudLaunchRequest, CloudType } from '../../../bootstrap/cloud.ts';
 import { cloudTypes } from '../../../bootstrap/clouds/openstack/index.ts';
-import type { FaultyCloudLab } from '../../compliance/cloud-faults.ts';
-import { type FakeOpenStack, type Kind, startFakeOpenStack } from './openstack.ts';
+import type { FaultyCloudHarness } from '../../compliance/cloud-faults.ts';
+import { type FakeOpenStack, type OpenStackVariant, startFakeOpenStack } from './openstack.ts';
 
-const LOOK_MS = 2_000;
-const LOOKS_MAX = 300;
+const POLL_MS = 2_000;
+const POLLS_MAX = 300;
 
 export function typeNamed(name: string): CloudType {
   const type = cloudTypes.find((each) => each.name === name);
@@ -16,9 +16,9 @@ export function typeNamed(name: string): CloudType {
   return type;
 }
 
-export const typeOfKind = (kind: Kind): CloudType => typeNamed(kind === 'v3' ? 'openstack' : 'rackspace');
+export const typeOfKind = (kind: OpenStackVariant): CloudType => typeNamed(kind === 'v3' ? 'openstack' : 'rackspace');
 
-export interface OpenStackLab extends FaultyCloudLab {
+export interface OpenStackHarness extends FaultyCloudHarness {
   readonly fake: FakeOpenStack;
 }
 
@@ -57,9 +57,9 @@ export async function openOn(fake: FakeOpenStack, environment = environmentOf(fa
   return opened.value;
 }
 
-export const regionOf = (kind: Kind): string => (kind === 'v3' ? 'RegionOne' : kind === 'classic' ? 'ORD' : 'sjc3');
+export const regionOf = (kind: OpenStackVariant): string => (kind === 'v3' ? 'RegionOne' : kind === 'classic' ? 'ORD' : 'sjc3');
 
-export const stackOrder = (kind: Kind, changes: Partial<LaunchOrder> = {}): LaunchOrder => ({
+export const openStackLaunchRequest = (kind: OpenStackVariant, changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
   runId: 'run1',
   orderId: 'os-0',
   expiresWallMs: 1_900_000_000_000,
@@ -76,7 +76,7 @@ export const stackOrder = (kind: Kind, changes: Partial<LaunchOrder> = {}): Laun
   ...changes,
 });
 
-export async function openStackLab(kind: Kind): Promise<OpenStackLab> {
+export async function createOpenStackHarness(kind: OpenStackVariant): Promise<OpenStackHarness> {
   const fake = await startFakeOpenStack(kind);
   const { project } = fake;
   return {
@@ -88,26 +88,26 @@ export async function openStackLab(kind: Kind): Promise<OpenStackLab> {
     reopen: () => openOn(fake),
     count: async () => project.present().length,
     async until(predicate) {
-      for (let look = 0; look < LOOKS_MAX; look++) {
+      for (let look = 0; look < POLLS_MAX; look++) {
         if (await predicate()) return;
-        project.nowMs += LOOK_MS;
+        project.nowMs += POLL_MS;
       }
-      throw new Error(`condition not met after ${LOOKS_MAX} polls: ${project.leftovers().join(' ')}`);
+      throw new Error(`condition not met after ${POLLS_MAX} polls: ${project.leftovers().join(' ')}`);
     },
     cutAfter(calls) {
       fake.callsLeft = calls;
     },
-    mend() {
+    restore() {
       fake.callsLeft = Number.POSITIVE_INFINITY;
     },
     calls: () => fake.log.length,
-    atCall: (call, act) => void fake.acts.set(fake.log.length + call, act),
+    atCall: (call, act) => void fake.callHooks.set(fake.log.length + call, act),
     leftovers: async () => project.leftovers(),
     allow(machines) {
       project.room.set('nova', machines);
       project.room.set('az2', 0);
     },
-    addStranger: async () => project.addStranger(),
+    addUnrelatedInstance: async () => project.addForeignServer(),
     close: () => fake.close(),
   };
 }

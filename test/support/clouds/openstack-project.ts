@@ -6,7 +6,7 @@
 export type Json = Readonly<Record<string, unknown>>;
 
 /** An error in the response format of the service that returns it. */
-export class StackError extends Error {
+export class OpenStackError extends Error {
   readonly status: number;
   readonly body: Json | string;
   readonly retryAfter: string | null;
@@ -18,10 +18,10 @@ export class StackError extends Error {
   }
 }
 
-export const novaError = (status: number, word: string, message: string): StackError =>
-  new StackError(status, { [word]: { code: status, message } });
-export const neutronError = (status: number, type: string, message: string): StackError =>
-  new StackError(status, { NeutronError: { type, message, detail: '' } });
+export const novaError = (status: number, word: string, message: string): OpenStackError =>
+  new OpenStackError(status, { [word]: { code: status, message } });
+export const neutronError = (status: number, type: string, message: string): OpenStackError =>
+  new OpenStackError(status, { NeutronError: { type, message, detail: '' } });
 
 export interface FakeServer {
   readonly id: string;
@@ -31,11 +31,11 @@ export interface FakeServer {
   readonly flavor: string;
   readonly groups: readonly string[];
   readonly zone: string;
-  readonly madeMs: number;
+  readonly createdMs: number;
   /** Why the server cannot be scheduled, or empty if it can. */
   readonly fault: string;
   readonly address: string;
-  looks: number;
+  listCount: number;
   isStopped: boolean;
   endedMs: number | null;
 }
@@ -60,7 +60,7 @@ interface FakeFloating {
 }
 
 const BUILD_MS = 5_000;
-const GOING_MS = 4_000;
+const DELETE_MS = 4_000;
 export const FLAVORS = [
   { id: '1', name: 'm1.tiny', vcpus: 1, ram: 512, disk: 1 },
   { id: '2', name: 'm1.small', vcpus: 1, ram: 2048, disk: 20 },
@@ -99,7 +99,7 @@ export class FakeProject {
     { id: EXTERNAL_ID, name: 'outside', status: 'ACTIVE', subnets: ['s2'], project_id: 'admin', 'router:external': true },
   ];
   /** Number of listings that omit a new server. */
-  lateLooks = 0;
+  listingDelay = 0;
   /** Servers whose deletion fails. */
   readonly stuck = new Set<string>();
   readonly quota = { instances: 20, cores: 60, ram: 200_000, floatingip: 50 };
@@ -127,16 +127,16 @@ export class FakeProject {
   present(): FakeServer[] {
     for (const [id, { endedMs, fault }] of this.servers) {
       // The API deletes a server without a host immediately.
-      if (endedMs === null || this.stuck.has(id) || this.nowMs < endedMs + (fault === '' ? GOING_MS : 0)) continue;
+      if (endedMs === null || this.stuck.has(id) || this.nowMs < endedMs + (fault === '' ? DELETE_MS : 0)) continue;
       this.servers.delete(id);
       for (const address of this.floating.values()) if (address.portId === portOf(id)) address.portId = null;
     }
     return [...this.servers.values()];
   }
 
-  stateOf({ id, fault, madeMs, isStopped, endedMs }: FakeServer): { status: string; task: string | null } {
-    if (this.stuck.has(id) && endedMs !== null && this.nowMs >= endedMs + GOING_MS) return { status: 'ERROR', task: null };
-    const isBuilt = this.nowMs >= madeMs + BUILD_MS;
+  stateOf({ id, fault, createdMs, isStopped, endedMs }: FakeServer): { status: string; task: string | null } {
+    if (this.stuck.has(id) && endedMs !== null && this.nowMs >= endedMs + DELETE_MS) return { status: 'ERROR', task: null };
+    const isBuilt = this.nowMs >= createdMs + BUILD_MS;
     const status = !isBuilt ? 'BUILD' : fault !== '' ? 'ERROR' : isStopped ? 'SHUTOFF' : 'ACTIVE';
     return { status, task: endedMs !== null ? 'deleting' : isBuilt ? null : 'spawning' };
   }
@@ -172,10 +172,10 @@ export class FakeProject {
       flavor: flavor.id,
       groups,
       zone,
-      madeMs: this.nowMs,
+      createdMs: this.nowMs,
       fault: isOver ? 'Quota exceeded for instances: Requested 1' : room > 0 ? '' : NO_HOST,
       address: this.isClassic ? `198.51.100.${this.#made}` : `10.77.0.${this.#made}`,
-      looks: 0,
+      listCount: 0,
       isStopped: false,
       endedMs: null,
     };
@@ -225,7 +225,7 @@ export class FakeProject {
     return server;
   }
 
-  endServer(id: string): void {
+  deleteServer(id: string): void {
     const server = this.serverOf(id);
     server.endedMs ??= this.nowMs;
   }
@@ -246,7 +246,7 @@ export class FakeProject {
     return rule;
   }
 
-  endGroup(id: string): void {
+  deleteGroup(id: string): void {
     if (!this.groups.has(id)) throw neutronError(404, 'SecurityGroupNotFound', `Security group ${id} does not exist`);
     if (this.present().some(({ groups, fault }) => fault === '' && groups.includes(id)))
       throw neutronError(409, 'SecurityGroupInUse', `Security Group ${id} in use.`);
@@ -283,16 +283,16 @@ export class FakeProject {
     return address;
   }
 
-  endFloating(id: string): void {
+  deleteFloating(id: string): void {
     if (!this.floating.delete(id)) throw neutronError(404, 'FloatingIPNotFound', `Floating IP ${id} could not be found`);
   }
 
   addCredential({ name, description, unrestricted, expires_at, access_rules }: Json): Json {
     const expiresMs = Date.parse(String(expires_at));
     if (!(expiresMs > this.nowMs) || unrestricted !== false)
-      throw new StackError(400, { error: { code: 400, message: 'not so', title: 'Bad Request' } });
+      throw new OpenStackError(400, { error: { code: 400, message: 'not so', title: 'Bad Request' } });
     if ([...this.credentials.values()].some((each) => each.name === name))
-      throw new StackError(409, { error: { code: 409, message: 'Duplicate entry found with name', title: 'Conflict' } });
+      throw new OpenStackError(409, { error: { code: 409, message: 'Duplicate entry found with name', title: 'Conflict' } });
     const rules = (access_rules as FakeCredential['access_rules']).map((rule) => ({ ...rule, id: this.newId() }));
     for (const { id } of rules) this.accessRules.add(id);
     const made = { id: this.newId(), name: String(name), description: String(description), expiresMs, access_rules: rules };
@@ -300,14 +300,14 @@ export class FakeProject {
     return { ...made, secret: `secret of ${made.id}`.replaceAll(' ', '-') };
   }
 
-  endCredential(id: string): void {
+  deleteCredential(id: string): void {
     if (!this.credentials.delete(id))
-      throw new StackError(404, { error: { code: 404, message: `Could not find ${id}`, title: 'Not Found' } });
+      throw new OpenStackError(404, { error: { code: 404, message: `Could not find ${id}`, title: 'Not Found' } });
   }
 
-  endRule(id: string): void {
+  deleteRule(id: string): void {
     const isHeld = [...this.credentials.values()].some(({ access_rules }) => access_rules.some((rule) => rule.id === id));
-    if (isHeld) throw new StackError(403, { error: { code: 403, message: 'access rule in use', title: 'Forbidden' } });
+    if (isHeld) throw new OpenStackError(403, { error: { code: 403, message: 'access rule in use', title: 'Forbidden' } });
     this.accessRules.delete(id);
   }
 
@@ -321,18 +321,26 @@ export class FakeProject {
     ];
   }
 
-  addStranger(): string {
+  addForeignServer(): string {
     const groups = this.isClassic ? [] : ['default-group'];
     const id = this.newId();
     const server = { id, name: 'quilt-run1-order-0-0', body: {}, metadata: { owner: 'somebody' }, flavor: '1', groups, zone: 'nova' };
-    this.servers.set(id, { ...server, madeMs: this.nowMs, fault: '', address: '10.77.0.250', looks: 0, isStopped: false, endedMs: null });
+    this.servers.set(id, {
+      ...server,
+      createdMs: this.nowMs,
+      fault: '',
+      address: '10.77.0.250',
+      listCount: 0,
+      isStopped: false,
+      endedMs: null,
+    });
     return id;
   }
 }
 
 const portOf = (serverId: string): string => `port-${serverId}`;
 
-const invalid = (message: string): StackError => novaError(400, 'badRequest', message);
+const invalid = (message: string): OpenStackError => novaError(400, 'badRequest', message);
 
 function checkTexts(metadata: Json | undefined, userData: string): void {
   const long = Object.entries(metadata ?? {}).find(([key, value]) => typeof value !== 'string' || value.length > 255 || key.length > 255);

@@ -7,15 +7,15 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Cloud, CloudComponents, Instance } from '../../../bootstrap/cloud.ts';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
-import type { CloudLab } from '../../compliance/cloud.ts';
+import type { CloudHarness } from '../../compliance/cloud.ts';
 import { until } from '../until.ts';
 import { typeNamed } from './openstack-lab.ts';
 
 export const REAL_REGION = process.env.QUILT_TEST_OPENSTACK_REGION;
-const BOUND_MS = 100_000;
+const TIMEOUT_MS = 100_000;
 type Rows = ReadonlyArray<Readonly<Record<string, unknown>> & { readonly id: string; readonly name: string; readonly description: string }>;
 
-export interface RealLab extends CloudLab {
+export interface RealOpenStackHarness extends CloudHarness {
   /** Returns all rows of a Nova list (`servers`) or a Neutron list (`security-groups`, `floatingips`). */
   rows(service: 'compute' | 'network', path: string, key: string): Promise<Rows>;
   alive(): Promise<readonly Instance[]>;
@@ -29,7 +29,7 @@ export const realComponents: CloudComponents = {
   sleep: (ms) => new Promise((wake) => setTimeout(wake, Math.min(ms, 500))),
 };
 
-export async function openReal(components = realComponents): Promise<Cloud> {
+export async function openRealOpenStack(components = realComponents): Promise<Cloud> {
   const opened = await typeNamed('openstack').create(components);
   if (!opened.ok) throw new Error(JSON.stringify(opened.problems));
   return opened.value;
@@ -63,8 +63,8 @@ export async function realAccess(): Promise<Access> {
   };
 }
 
-export async function openRealLab(): Promise<RealLab> {
-  const cloud = await openReal();
+export async function openRealOpenStackHarness(): Promise<RealOpenStackHarness> {
+  const cloud = await openRealOpenStack();
   const region = REAL_REGION ?? '';
   const access = await realAccess();
   const rows = async (service: 'compute' | 'network', path: string, key: string): Promise<Rows> => {
@@ -92,12 +92,12 @@ export async function openRealLab(): Promise<RealLab> {
     rows,
     alive,
     count: async () => (await rows('compute', 'servers', 'servers')).length,
-    until: (predicate) => until('the instances are in the expected state', predicate, BOUND_MS),
+    until: (predicate) => until('the instances are in the expected state', predicate, TIMEOUT_MS),
     async close() {
       for (const runId of new Set(['run1', ...(await alive()).map((instance) => instance.runId)])) {
         const ids = (await alive()).filter((instance) => instance.runId === runId).map(({ id }) => id);
-        const { refusals } = await cloud.terminate({ region, runId }, ids);
-        if (refusals.length > 0) throw new Error(JSON.stringify(refusals));
+        const { errors } = await cloud.terminate({ region, runId }, ids);
+        if (errors.length > 0) throw new Error(JSON.stringify(errors));
       }
     },
   };

@@ -14,34 +14,34 @@ import {
   type Json,
   neutronError,
   novaError,
+  OpenStackError,
   PROJECT_ID,
-  StackError,
   ZONES,
 } from './openstack-project.ts';
 
-export type Kind = 'v3' | 'classic' | 'flex';
+export type OpenStackVariant = 'v3' | 'classic' | 'flex';
 const TOKEN_MS = 3_600_000;
 const PAGE_ROWS = 2;
 const BODY_BYTES_MAX = 1_048_576;
 const USER_ID = 'fedcba9876543210fedcba9876543210';
 
-export interface Fault {
+export interface OpenStackFault {
   /** The call to match, e.g. `POST /compute/v2.1/servers`, or a substring of it. */
   readonly call: string;
   times: number;
   /** 'drop' closes the connection. */
-  readonly answer: StackError | 'drop';
+  readonly response: OpenStackError | 'drop';
   /** With 'after', the call takes effect, but the response is lost or wrong. */
   readonly when?: 'before' | 'after';
 }
 
 export class FakeOpenStack {
-  readonly kind: Kind;
+  readonly kind: OpenStackVariant;
   readonly project: FakeProject;
-  readonly faults: Fault[] = [];
+  readonly faults: OpenStackFault[] = [];
   /** All calls in order of arrival, including rejected ones. */
   readonly log: string[] = [];
-  readonly acts = new Map<number, () => void>();
+  readonly callHooks = new Map<number, () => void>();
   readonly bodies: Json[] = [];
   callsLeft = Number.POSITIVE_INFINITY;
   url = '';
@@ -49,7 +49,7 @@ export class FakeOpenStack {
   close: () => Promise<void> = async () => {};
   readonly #tokens = new Map<string, number>();
 
-  constructor(kind: Kind) {
+  constructor(kind: OpenStackVariant) {
     this.kind = kind;
     this.project = new FakeProject(kind === 'classic');
   }
@@ -59,11 +59,11 @@ export class FakeOpenStack {
   }
 
   /** Invalidates all tokens issued so far. */
-  endTokens(): void {
+  expireTokens(): void {
     this.#tokens.clear();
   }
 
-  giveToken(): { token: string; expires: string } {
+  issueToken(): { token: string; expires: string } {
     this.logins += 1;
     const token = `token-${this.logins}`;
     this.#tokens.set(token, this.project.nowMs + TOKEN_MS);
@@ -81,7 +81,7 @@ export class FakeOpenStack {
     ].findIndex((each) => JSON.stringify(each) === JSON.stringify(identity));
     const wanted = right === 1 ? undefined : { project: { name: 'loadtest', domain } };
     if (right < 0 || JSON.stringify(scope) !== JSON.stringify(wanted)) throw unauthorized();
-    const { token, expires } = this.giveToken();
+    const { token, expires } = this.issueToken();
     response.setHeader('x-subject-token', token);
     const endpointsOf = (path: string) =>
       [this.regionName, 'RegionTwo'].flatMap((region) =>
@@ -103,7 +103,7 @@ export class FakeOpenStack {
   loginClassic(body: Json): Json {
     const auth = (body.auth as Json)['RAX-KSKEY:apiKeyCredentials'];
     if (JSON.stringify(auth) !== JSON.stringify({ username: 'runner', apiKey: 'secret' })) throw unauthorized();
-    const { token, expires } = this.giveToken();
+    const { token, expires } = this.issueToken();
     const serviceCatalog = [
       { type: 'compute', name: 'cloudServers', endpoints: [{ publicURL: 'http://127.0.0.1:9/v1.0/123456', tenantId: '123456' }] },
       { type: 'compute', name: 'cloudServersOpenStack', endpoints: [{ region: 'ORD', publicURL: `${this.url}/compute/v2/123456` }] },
@@ -125,7 +125,7 @@ export class FakeOpenStack {
     if (service === 'image/v2') return this.images(what, url.searchParams);
     if (service === 'network/v2.0' && this.kind !== 'classic') return this.network(what, url.searchParams, body);
     if (service === (this.kind === 'classic' ? 'compute/v2/123456' : 'compute/v2.1')) return this.compute(what, url, body);
-    throw new StackError(404, 'no such service');
+    throw new OpenStackError(404, 'no such service');
   }
 
   users(what: string, body: Json): Json | null {
@@ -137,13 +137,13 @@ export class FakeOpenStack {
       case 'POST application_credentials':
         return { application_credential: project.addCredential(body.application_credential as Json) };
       case 'DELETE application_credentials/ID':
-        project.endCredential(id);
+        project.deleteCredential(id);
         return null;
       case 'DELETE access_rules/ID':
-        project.endRule(id);
+        project.deleteRule(id);
         return null;
       default:
-        throw new StackError(404, { error: { code: 404, message: what, title: 'Not Found' } });
+        throw new OpenStackError(404, { error: { code: 404, message: what, title: 'Not Found' } });
     }
   }
 
@@ -151,10 +151,10 @@ export class FakeOpenStack {
     const id = /^GET \/images\/(.+)$/.exec(what)?.[1];
     if (id !== undefined) {
       const image = IMAGES.find((each) => each.id === id);
-      if (image === undefined) throw new StackError(404, '<html><head><title>404 Not Found</title></head></html>');
+      if (image === undefined) throw new OpenStackError(404, '<html><head><title>404 Not Found</title></head></html>');
       return image;
     }
-    if (what !== 'GET /images') throw new StackError(404, '<html></html>');
+    if (what !== 'GET /images') throw new OpenStackError(404, '<html></html>');
     const name = query.get('name');
     const { rows, next } = page(
       IMAGES.filter((image) => name === null || image.name === name),
@@ -175,11 +175,12 @@ export class FakeOpenStack {
       case 'GET /servers/detail': {
         const wanted = JSON.parse(this.project.isClassic ? '{}' : (query.get('metadata') ?? '{}')) as Json;
         // Later pages belong to the same listing.
-        if (!query.has('marker')) for (const server of project.present()) server.looks += 1;
+        if (!query.has('marker')) for (const server of project.present()) server.listCount += 1;
         const all = project
           .present()
           .filter(
-            ({ metadata, looks }) => looks > project.lateLooks && Object.entries(wanted).every(([key, value]) => metadata[key] === value),
+            ({ metadata, listCount }) =>
+              listCount > project.listingDelay && Object.entries(wanted).every(([key, value]) => metadata[key] === value),
           );
         return linked(
           'servers',
@@ -188,7 +189,7 @@ export class FakeOpenStack {
         );
       }
       case 'DELETE /servers/ID':
-        project.endServer(id);
+        project.deleteServer(id);
         return null;
       case 'GET /flavors/detail':
         return linked('flavors', FLAVORS, query);
@@ -231,7 +232,7 @@ export class FakeOpenStack {
       status,
       metadata: server.metadata,
       flavor: { id: server.flavor, links: [] },
-      created: new Date(server.madeMs).toISOString(),
+      created: new Date(server.createdMs).toISOString(),
       accessIPv4: '',
       'OS-EXT-STS:task_state': task,
       addresses: status !== 'ACTIVE' ? {} : this.project.isClassic ? classic : inner,
@@ -272,7 +273,7 @@ export class FakeOpenStack {
       case 'POST /security-groups':
         return { security_group: project.addGroup(body.security_group as Json) };
       case 'DELETE /security-groups/ID':
-        project.endGroup(id);
+        project.deleteGroup(id);
         return null;
       case 'POST /security-group-rules':
         return { security_group_rule: project.addRule(body.security_group_rule as Json) };
@@ -285,7 +286,7 @@ export class FakeOpenStack {
       case 'PUT /floatingips/ID':
         return { floatingip: floatingJson(project.moveFloating(id, (body.floatingip as { port_id: string }).port_id)) };
       case 'DELETE /floatingips/ID':
-        project.endFloating(id);
+        project.deleteFloating(id);
         return null;
       case `GET /quotas/${PROJECT_ID}/details.json`:
         return { quota: { floatingip: { limit: project.quota.floatingip, used: project.floating.size, reserved: 0 } } };
@@ -295,8 +296,8 @@ export class FakeOpenStack {
   }
 }
 
-const unauthorized = (): StackError =>
-  new StackError(401, { error: { code: 401, message: 'The request you have made requires authentication.', title: 'Unauthorized' } });
+const unauthorized = (): OpenStackError =>
+  new OpenStackError(401, { error: { code: 401, message: 'The request you have made requires authentication.', title: 'Unauthorized' } });
 
 /** Returns two rows at a time regardless of the requested limit, to catch a client that reads only one page. */
 function page<T>(all: readonly T[], query: URLSearchParams): { rows: T[]; next: string | null } {
@@ -321,7 +322,7 @@ async function bodyOf(request: IncomingMessage): Promise<Json> {
   request.setEncoding('utf8');
   for await (const chunk of request) {
     text += chunk as string;
-    if (text.length > BODY_BYTES_MAX) throw new StackError(413, 'too large');
+    if (text.length > BODY_BYTES_MAX) throw new OpenStackError(413, 'too large');
   }
   return text === '' ? {} : (JSON.parse(text) as Json);
 }
@@ -346,13 +347,13 @@ async function serve(fake: FakeOpenStack, request: IncomingMessage, response: Se
     if (fake.callsLeft === 0) return drop();
     fake.callsLeft -= 1;
     fake.log.push(call);
-    fake.acts.get(fake.log.length)?.();
+    fake.callHooks.get(fake.log.length)?.();
     if (call.endsWith('/servers') && request.method === 'POST') await inBurst(fake.project.burst, response);
     const fault = fake.faults.find((each) => each.times > 0 && call.includes(each.call));
     if (fault !== undefined) fault.times -= 1;
     if (fault?.when === 'after') fake.answer(request, url, body, response);
-    if (fault?.answer === 'drop') return drop();
-    if (fault !== undefined) throw fault.answer;
+    if (fault?.response === 'drop') return drop();
+    if (fault !== undefined) throw fault.response;
     const answer = fake.answer(request, url, body, response);
     if (fake.callsLeft === 0) return drop();
     response
@@ -361,13 +362,13 @@ async function serve(fake: FakeOpenStack, request: IncomingMessage, response: Se
   } catch (error) {
     if (fake.callsLeft === 0) return drop();
     const known =
-      error instanceof StackError ? error : new StackError(500, { computeFault: { code: 500, message: (error as Error).stack } });
+      error instanceof OpenStackError ? error : new OpenStackError(500, { computeFault: { code: 500, message: (error as Error).stack } });
     if (known.retryAfter !== null) response.setHeader('retry-after', known.retryAfter);
     response.writeHead(known.status).end(typeof known.body === 'string' ? known.body : JSON.stringify(known.body));
   }
 }
 
-export async function startFakeOpenStack(kind: Kind): Promise<FakeOpenStack> {
+export async function startFakeOpenStack(kind: OpenStackVariant): Promise<FakeOpenStack> {
   const fake = new FakeOpenStack(kind);
   const server = createServer((request, response) => void serve(fake, request, response));
   await new Promise<void>((listening) => server.listen(0, '127.0.0.1', listening));

@@ -79,15 +79,15 @@ function fileOf(service: string, rows: readonly Row[]): string {
 
 export interface FakePriceList {
   readonly url: string;
-  readonly asked: readonly string[];
+  readonly requestedUrls: readonly string[];
   close(): Promise<void>;
 }
 
 /** Serves only eu-central-1. Sends small chunks, so that lines are split at arbitrary positions. */
 export async function startPriceList(services: readonly string[] = Object.keys(FILES)): Promise<FakePriceList> {
-  const asked: string[] = [];
+  const requestedUrls: string[] = [];
   const server = createServer(({ url = '' }, response) => {
-    asked.push(url);
+    requestedUrls.push(url);
     const [, service = ''] = /^\/offers\/v1\.0\/aws\/(\w+)\/current\/eu-central-1\/index\.csv$/.exec(url) ?? [];
     const rows = services.includes(service) ? FILES[service] : undefined;
     if (rows === undefined) return void response.writeHead(404).end('no such list');
@@ -97,7 +97,7 @@ export async function startPriceList(services: readonly string[] = Object.keys(F
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    asked,
+    requestedUrls,
     close: () => new Promise((done) => server.close(() => done())),
   };
 }

@@ -14,7 +14,7 @@ import { until } from '../until.ts';
 export const sshd = needsCapability(() => (process.platform === 'linux' ? '' : 'needs Linux'), 'sshd', 'ssh', 'ssh-keygen', 'curl');
 export const HOSTS = [1, 2, 3, 4].map((last) => `127.0.0.${last}`);
 
-export interface SshLab {
+export interface SshHarness {
   readonly folder: string;
   readonly port: number;
   /** Writes a client configuration with the given key and known hosts file, and returns its path. */
@@ -22,7 +22,7 @@ export interface SshLab {
   close(): Promise<void>;
 }
 
-export async function startSshLab(): Promise<SshLab> {
+export async function startSshHarness(): Promise<SshHarness> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-ssh-'));
   const port = await freePort();
   const key = (name: string): unknown => execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(folder, name)]);
@@ -49,13 +49,13 @@ export async function startSshLab(): Promise<SshLab> {
   const server: ChildProcess = spawn(findExecutable('sshd') as string, ['-D', '-e', '-f', join(folder, 'sshd_config')], {
     stdio: ['ignore', 'ignore', 'pipe'],
   });
-  let said = '';
+  let stderr = '';
   server.stderr?.setEncoding('utf8').on('data', (chunk: string) => {
-    said += chunk;
+    stderr += chunk;
   });
   await until('sshd is listening', async () => {
-    if (server.exitCode !== null) throw new Error(`sshd exited: ${said}`);
-    return said.includes(`Server listening on ${HOSTS[3]}`) || said.split('Server listening').length > HOSTS.length;
+    if (server.exitCode !== null) throw new Error(`sshd exited: ${stderr}`);
+    return stderr.includes(`Server listening on ${HOSTS[3]}`) || stderr.split('Server listening').length > HOSTS.length;
   });
   const configWith = (name: string, key = 'user', known = 'known'): string => {
     const path = join(folder, name);

@@ -6,18 +6,18 @@ import { basename } from 'node:path';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { fail, ok } from '../../../node/base/errors.ts';
 import type {
-  AddedView,
-  AgainView,
+  AddedFilesView,
   CloudRow,
   CostView,
+  InstancesPlan,
+  InstancesRequest,
   LiveMessage,
-  MachinesPlan,
-  MachinesRequest,
   PlanView,
+  RerunView,
   RunRow,
   ScenarioRow,
 } from '../../../tools/console/protocol.ts';
-import type { Catapult, PlanQuestion } from '../../../tools/console/server/catapult.ts';
+import type { Catapult, PlanInput } from '../../../tools/console/server/catapult.ts';
 import { createDemoFeed } from './feed.ts';
 
 const DAY_MS = 86_400_000;
@@ -74,18 +74,18 @@ function costOf(on: readonly string[]): CostView {
   };
 }
 
-function demoMachines({ on, mix, host }: MachinesRequest): MachinesPlan {
+function demoMachines({ on, mix, host }: InstancesRequest): InstancesPlan {
   const words = mix.length > 0 ? mix.map((place) => `${place}:c7i.large=4`) : on;
-  const isFar = words.some((word) => !word.startsWith('local:'));
+  const isRemote = words.some((word) => !word.startsWith('local:'));
   const problems =
-    isFar && host === null
+    isRemote && host === null
       ? [credentials('rented machines must reach this one: under which address?', '--host with the public address or name')]
       : [];
   return { on: words, cost: costOf(words), problems };
 }
 
 /** Returns how a stored run was started. The run of the 27th was a cloud launch. */
-function rerunView(id: string, hostile: string): AgainView {
+function rerunView(id: string, hostile: string): RerunView {
   const isLaunch = id.includes('-27T');
   const on = ['aws:eu-central-1:c7i.large=6', 'gce:europe-west3:e2-standard-4=3'];
   const command = isLaunch ? DEMO_LAUNCH : 'quilt-swarm run rush-hour.yaml -n 3 -e callers=900';
@@ -121,7 +121,7 @@ const runs = (nowWallMs: number, hostile: string): RunRow[] =>
   }));
 
 /** Every import or new scenario yields the same existing file. */
-const added = (hostile: string): AddedView => ({
+const added = (hostile: string): AddedFilesView => ({
   path: 'spike.yaml',
   files: ['spike.yaml'],
   notes: [
@@ -132,9 +132,9 @@ const added = (hostile: string): AddedView => ({
 });
 
 /** Returns a fixed plan, or a problem at the position of the word `broken` in the text. */
-function plan({ text, nodes, variables, machines: rented, total = {} }: PlanQuestion): PlanView {
-  const machines = rented === undefined ? null : demoMachines(rented);
-  const where = rented === undefined ? `-n ${nodes}` : rented.on.map((word) => `--on ${word}`).join(' ');
+function plan({ text, nodes, variables, machines: launchRequest, total = {} }: PlanInput): PlanView {
+  const machines = launchRequest === undefined ? null : demoMachines(launchRequest);
+  const where = launchRequest === undefined ? `-n ${nodes}` : launchRequest.on.map((word) => `--on ${word}`).join(' ');
   const command = `quilt-swarm plan scenario.yaml ${where}`;
   const lines = text.split('\n');
   const line = lines.findIndex((one) => one.includes('broken'));
@@ -151,7 +151,7 @@ function plan({ text, nodes, variables, machines: rented, total = {} }: PlanQues
   return {
     ok: true,
     command,
-    start: `quilt-swarm ${rented === undefined ? 'run' : 'launch'} scenario.yaml ${where}`,
+    start: `quilt-swarm ${launchRequest === undefined ? 'run' : 'launch'} scenario.yaml ${where}`,
     machines,
     descriptions: { bridge: 'Address of the bridge', callers: 'Concurrent phones' },
     variables: { bridge: '127.0.0.1', port: '5060', callers: '1200', ...variables },
@@ -176,7 +176,7 @@ function plan({ text, nodes, variables, machines: rented, total = {} }: PlanQues
     })),
     thresholds: ['sip_call_setup p(95)<2000', 'sip_mos p(5)>4.0'],
     targets: ['sip:127.0.0.1:5060'],
-    unplaceable: nodes === 1 && rented === undefined ? ['group callers: 0.4 cores have no place: node-1 has 2 cores'] : [],
+    unplaceable: nodes === 1 && launchRequest === undefined ? ['group callers: 0.4 cores have no place: node-1 has 2 cores'] : [],
   };
 }
 
@@ -191,8 +191,8 @@ export function createDemoCatapult(nodes: number, hostile: string): Catapult {
     scenarios: () => scenarios,
     read: (path) => ok(demoScenarioText(path)),
     save: () => ok({ command: '' }),
-    make: async () => ok(added(hostile)),
-    take: () => ok(added(hostile)),
+    createScenario: async () => ok(added(hostile)),
+    addFile: () => ok(added(hostile)),
     plan: async (request) => plan(request),
     clouds: async () => clouds(hostile),
     start: async (request) => ok({ command: `quilt-swarm run ${request.path} -n ${request.nodes}` }),
@@ -202,8 +202,8 @@ export function createDemoCatapult(nodes: number, hostile: string): Catapult {
       const { timeline, heat } = storedRun(id).timeline(0, 600, true);
       return ok({ timeline, heat });
     },
-    again: async (id) => ok(rerunView(id, hostile)),
-    startAgain: async (id) => ok({ command: rerunView(id, hostile).command }),
+    rerunInfo: async (id) => ok(rerunView(id, hostile)),
+    rerun: async (id) => ok({ command: rerunView(id, hostile).command }),
     watch: () => ok({ ok: true }),
     source: noFolder,
     folder: noFolder,

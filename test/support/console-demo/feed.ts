@@ -23,7 +23,7 @@ const regions = ['eu-central-1', 'europe-west3', 'fsn1', 'dus1'] as const;
 const SHARDS_PER_NODE = 3;
 
 /** Returns the planned load as a fraction of the peak. */
-const shape = (second: number, totalS: number): number => {
+const loadFraction = (second: number, totalS: number): number => {
   const ramp = Math.min(1, second / Math.max(1, totalS * 0.2));
   const wave = 0.88 + 0.12 * Math.sin(second / 600);
   return Math.max(0, ramp * wave * (second > totalS * 0.92 ? Math.max(0, (totalS - second) / (totalS * 0.08)) : 1));
@@ -33,7 +33,7 @@ export function createDemoFeed(init: DemoInit): DemoFeed {
   const { seed, totalS, hostile = '' } = init;
   const all = demoGroups(init);
   const nameOf = (group: string): string => (group === 'viewers' ? group + hostile : group);
-  const planned = (group: number, second: number): number => Math.round((all[group]?.peak ?? 0) * shape(second, totalS));
+  const planned = (group: number, second: number): number => Math.round((all[group]?.peak ?? 0) * loadFraction(second, totalS));
   const active = (group: number, second: number): number =>
     Math.round(planned(group, second) * (slowness(second, totalS) > 2 ? 0.93 : 0.995 + 0.005 * noise(seed, group, second)));
   const failed = (group: number, second: number): number =>
@@ -159,7 +159,7 @@ function stateAt(
         agoMs: (second % 60) * 1000,
       })),
     },
-    latencyByPlace: placesOf(slowness(second, totalS)),
+    latencyByPlace: locationLatenciesOf(slowness(second, totalS)),
     thresholds: [
       {
         selector: `http_req_duration{group:${nameOf('viewers')}}`,
@@ -193,7 +193,7 @@ function stateAt(
   };
 }
 
-const placesOf = (slow: number): LiveState['latencyByPlace'] =>
+const locationLatenciesOf = (slow: number): LiveState['latencyByPlace'] =>
   vendors.flatMap((vendor, index) =>
     (['vendor', 'region'] as const).map((label) => ({
       label,
@@ -210,7 +210,7 @@ const ownerOf = (shard: number, nodes: number, seed: number): number =>
   nodes > 50 && shard % 997 === 500 ? -1 : Math.floor(noise(seed, 42, shard) * nodes) % nodes;
 
 /** Rounds to three significant digits, as the console server does. */
-const brief = (value: number): number => Number(value.toPrecision(3));
+const roundSignificant = (value: number): number => Number(value.toPrecision(3));
 
 function nodeRow({ seed, nodes, totalS, hostile }: DemoInit, index: number, second: number, activeAll: number): NodeRow {
   const isLost = nodes > 5 && index % 97 === 11 && second > totalS * 0.3;
@@ -231,10 +231,10 @@ function nodeRow({ seed, nodes, totalS, hostile }: DemoInit, index: number, seco
     failed: isWitness ? 0 : Math.floor(second * 0.002 * noise(seed, 57, index)),
     errors: isWitness ? 0 : Math.floor(second * 0.004 * noise(seed, 58, index)),
     active: isWitness || isLost ? 0 : Math.round((activeAll / nodes) * (0.9 + 0.2 * noise(seed, 53, index))),
-    cpuCores: isLost ? null : brief(busy * 4),
-    memoryMb: isLost ? null : brief(280 + 200 * noise(seed, 54, index)),
-    loopDelayMs: isLost ? null : brief(1 + 4 * noise(seed, 55, index, second)),
-    latenessMs: isLost ? null : brief(0.6 + 5 * busy ** 3 + (index % 61 === 6 ? 28 : 0)),
+    cpuCores: isLost ? null : roundSignificant(busy * 4),
+    memoryMb: isLost ? null : roundSignificant(280 + 200 * noise(seed, 54, index)),
+    loopDelayMs: isLost ? null : roundSignificant(1 + 4 * noise(seed, 55, index, second)),
+    latenessMs: isLost ? null : roundSignificant(0.6 + 5 * busy ** 3 + (index % 61 === 6 ? 28 : 0)),
     tainted: index % 61 === 6 && !isLost ? ['lateness', 'cpu'] : [],
     windowLast: second,
     ageMs: isLost ? (second - totalS * 0.3) * 1000 : Math.round(400 + 900 * noise(seed, 56, index, second)),

@@ -8,10 +8,10 @@ import { parseArgs } from 'node:util';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
 import { fail, ok } from '../../../node/base/errors.ts';
-import { words } from '../../../node/base/shell-words.ts';
-import { breakWords } from '../../../node/plan/fault-words.ts';
-import { afterOrder } from '../../../tools/console/page/src/scaling.ts';
-import type { GroupFactor, LiveMessage, OrderRequest, SessionView } from '../../../tools/console/protocol.ts';
+import { shellJoin } from '../../../node/base/shell-words.ts';
+import { breakArgv } from '../../../node/plan/fault-words.ts';
+import { factorsAfterCommand } from '../../../tools/console/page/src/scaling.ts';
+import type { CommandRequest, GroupFactor, LiveMessage, SessionView } from '../../../tools/console/protocol.ts';
 import { createConsole } from '../../../tools/console/server/app.ts';
 import type { Watcher } from '../../../tools/console/server/event-feed.ts';
 import type { FeedSource } from '../../../tools/console/server/live-feed.ts';
@@ -44,9 +44,9 @@ export interface DemoServer {
   /** Ends the run and sends its report. */
   finish(): void;
   /** Stops the updates and sends this message instead. */
-  tell(message: LiveMessage): void;
+  send(message: LiveMessage): void;
   /** The operator commands received so far. */
-  readonly orders: readonly OrderRequest[];
+  readonly orders: readonly CommandRequest[];
   close(): Promise<void>;
 }
 
@@ -63,7 +63,7 @@ const DEFAULTS: Required<DemoServerInit> = {
 };
 /** Windows can arrive this late, so the last seconds of the timeline are sent again. */
 const LATE_S = 5;
-/** A swarm keeps at most this many points (TIMELINE_BOUNDS), so longer timelines are sent in several messages. */
+/** A swarm keeps at most this many points (TIMELINE_LIMITS), so longer timelines are sent in several messages. */
 const WHOLE_S_MAX = 3600;
 const RETRY_MS = 50;
 
@@ -74,7 +74,7 @@ const LOG_LINES = [
 const socketOnly = async () => fail({ code: 'QUILT_NO_RUN', message: 'the demo sends its state only on the live socket' });
 const source: FeedSource = {
   id: 'demo',
-  isFar: false,
+  isRemote: false,
   isOneMachine: false,
   status: socketOnly,
   timeline: socketOnly,
@@ -134,15 +134,15 @@ function simulateRun({ nodes, groups, hours, hostile, started }: Required<DemoSe
       };
     },
     /** Applies an operator command and returns the equivalent command line. */
-    execute(order: OrderRequest): string {
+    execute(order: CommandRequest): string {
       if (order.order === 'interrupt' || order.order === 'stop') finish();
-      if (order.order === 'interrupt') return words('kill', '-INT', '4711');
+      if (order.order === 'interrupt') return shellJoin('kill', '-INT', '4711');
       if (order.order === 'stop') return `quilt-swarm stop${order.mode === 'now' ? ' --now' : ''}`;
-      if (order.order === 'break') return words(...breakWords(order));
+      if (order.order === 'break') return shellJoin(...breakArgv(order));
       if (order.order === 'heal') return 'quilt-swarm heal';
-      for (const each of afterOrder(state().factors, order)) factors.set(each.group, each);
+      for (const each of factorsAfterCommand(state().factors, order)) factors.set(each.group, each);
       if (order.group === '*') factor = order.factor;
-      return words('quilt-swarm', 'scale', order.group, String(order.factor));
+      return shellJoin('quilt-swarm', 'scale', order.group, String(order.factor));
     },
   };
 }
@@ -151,14 +151,14 @@ export async function startDemo(init: DemoServerInit = {}): Promise<DemoServer> 
   const options = { ...DEFAULTS, ...init };
   const { port, nodes, hostile, mode, canSteer, pageFolder } = options;
   const run = simulateRun(options);
-  const orders: OrderRequest[] = [];
+  const orders: CommandRequest[] = [];
   const server = await createConsole({
     version: '0.1.0',
     pageFolder,
     hosts: [],
     tls: null,
     sessions: { ...createSessions({ wallNowMs }), roleOf: () => (canSteer ? 'operator' : 'reader') },
-    nextLink: 'For a new link, press Enter in the terminal where the console is running.',
+    newLinkHint: 'For a new link, press Enter in the terminal where the console is running.',
     canSteer,
     mode: () => mode,
     swarmId: () => 'b41c9e',
@@ -170,7 +170,7 @@ export async function startDemo(init: DemoServerInit = {}): Promise<DemoServer> 
       return ok({ command: run.execute(order) });
     },
     onStarted() {},
-    watchedWords: () => [],
+    watchedArgs: () => [],
     wallNowMs,
     after(ms, callback) {
       const timer = setTimeout(callback, ms);
@@ -188,7 +188,7 @@ export async function startDemo(init: DemoServerInit = {}): Promise<DemoServer> 
     url: await server.app.listen({ port, host: '127.0.0.1' }),
     orders,
     finish: run.finish,
-    tell: run.stopWith,
+    send: run.stopWith,
     cut,
     accept() {
       isCut = false;

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Browser } from 'playwright-core';
 
-export interface PlayOptions {
+export interface BrowserPlaybackOptions {
   /** Wall-clock time to play, from the first frame. Playback stops earlier if a VOD stream ends. */
   readonly seconds: number;
   /** Bandwidth limit for the whole page, in kbit/s. */
@@ -18,7 +18,7 @@ export interface PlayOptions {
 }
 
 /** Playback result. Times are in milliseconds since the player received the URL. */
-export interface Played {
+export interface BrowserPlayback {
   /** Null if no frame was shown. */
   readonly firstFrameMs: number | null;
   /** Stalls after playback started. */
@@ -94,7 +94,7 @@ window.play = (url, config) => {
 
 const PAGE = `<!doctype html><title>player</title><video muted playsinline width=320></video><script>${library}</script><script>${PLAYER}</script>`;
 
-export async function playHls(browser: Browser, url: string, options: PlayOptions): Promise<Played> {
+export async function playHls(browser: Browser, url: string, options: BrowserPlaybackOptions): Promise<BrowserPlayback> {
   const context = await browser.newContext({ ignoreHTTPSErrors: true });
   try {
     const page = await context.newPage();
@@ -113,7 +113,7 @@ export async function playHls(browser: Browser, url: string, options: PlayOption
     await page.waitForTimeout(half);
     await options.during?.();
     await page.waitForFunction('hasEnded()', undefined, { timeout: half }).catch(() => {});
-    return (await page.evaluate('report()')) as Played;
+    return (await page.evaluate('report()')) as BrowserPlayback;
   } finally {
     await context.close();
   }

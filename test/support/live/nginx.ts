@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { selfSigned } from '../../../tools/self-signed.ts';
-import { startDaemon, whenReady, withOtherPorts } from '../peers/daemon.ts';
+import { retryOnPortConflict, startDaemon, whenReady } from '../peers/daemon.ts';
 import { freePort } from '../peers/ports.ts';
 import { CLIP_RENDITIONS, CONTAINERS, clipFolder, clipSegments } from './clip.ts';
 
@@ -48,9 +48,9 @@ function goLive(clip: string, folder: string): { stall: (isStalled: boolean) => 
   const renditions = CONTAINERS.flatMap((container) =>
     CLIP_RENDITIONS.map((name) => ({ container, name, all: clipSegments(clip, container, name) })),
   );
-  let isStill = false;
+  let isFrozen = false;
   const write = (): void => {
-    if (isStill) return;
+    if (isFrozen) return;
     const first = Math.floor((wallNowMs() - startedMs) / SEGMENT_MS);
     for (const { container, name, all } of renditions) {
       const file = join(folder, container, `${name}.m3u8`);
@@ -62,20 +62,20 @@ function goLive(clip: string, folder: string): { stall: (isStalled: boolean) => 
   const timer = setInterval(write, SEGMENT_MS);
   return {
     stall(isStalled) {
-      isStill = isStalled;
+      isFrozen = isStalled;
     },
     stop: () => clearInterval(timer),
   };
 }
 
-interface Place {
+interface NginxLayout {
   readonly clip: string;
   readonly folder: string;
   readonly port: number;
   readonly securePort: number;
 }
 
-const configuration = ({ clip, folder, port, securePort }: Place, kbps: number | null): string => `
+const configuration = ({ clip, folder, port, securePort }: NginxLayout, kbps: number | null): string => `
 ${process.getuid?.() === 0 ? 'user root;' : ''}
 daemon off;
 worker_processes 1;
@@ -107,13 +107,13 @@ http {
 
 async function start(clip: string): Promise<LiveServer> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-nginx-'));
-  const place = { clip, folder, port: await freePort(), securePort: await freePort() };
-  const url = `http://127.0.0.1:${place.port}`;
+  const layout = { clip, folder, port: await freePort(), securePort: await freePort() };
+  const url = `http://127.0.0.1:${layout.port}`;
   const { key, cert } = selfSigned();
   writeFileSync(join(folder, 'key.pem'), key);
   writeFileSync(join(folder, 'cert.pem'), cert);
   const file = join(folder, 'nginx.conf');
-  writeFileSync(file, configuration(place, null));
+  writeFileSync(file, configuration(layout, null));
   for (const container of CONTAINERS) {
     mkdirSync(join(folder, container));
     writeFileSync(join(folder, container, 'master.m3u8'), readFileSync(join(clip, container, 'master.m3u8')));
@@ -136,9 +136,9 @@ async function start(clip: string): Promise<LiveServer> {
   });
   return {
     url,
-    secure: { url: `https://127.0.0.1:${place.securePort}`, cert },
+    secure: { url: `https://127.0.0.1:${layout.securePort}`, cert },
     async throttle(kbps) {
-      writeFileSync(file, configuration(place, kbps));
+      writeFileSync(file, configuration(layout, kbps));
       process.kill(daemon.pid, 'SIGHUP');
       await whenReady(daemon, isAt(kbps));
     },
@@ -155,5 +155,5 @@ async function start(clip: string): Promise<LiveServer> {
 
 export const startLiveServer = async (): Promise<LiveServer> => {
   const clip = await clipFolder();
-  return withOtherPorts(() => start(clip));
+  return retryOnPortConflict(() => start(clip));
 };

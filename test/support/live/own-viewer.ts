@@ -7,12 +7,12 @@ import { createRng } from '../../../node/base/rng.ts';
 import type { EndpointContext } from '../../../node/endpoints/endpoint.ts';
 import { createHlsSeries } from '../../../node/hls/metrics.ts';
 import { streamFields } from '../../../node/hls/options.ts';
-import { Audience, Watching } from '../../../node/hls/watching.ts';
-import { loadLink } from '../../../node/http/link.ts';
+import { HlsViewerGroup, PlaybackSession } from '../../../node/hls/watching.ts';
+import { loadConnectionSettings } from '../../../node/http/link.ts';
 import type { Recorder, Tags } from '../../../node/report/stats-types.ts';
 import { createTimers } from '../../../node/worker/timers.ts';
 
-export interface Seen {
+export interface ViewerPlayback {
   firstFrameMs: number | null;
   readonly stallsMs: number[];
   /** Bit rate of each segment, in bit/s. */
@@ -22,15 +22,15 @@ export interface Seen {
   readonly failures: string[];
 }
 
-const optionsShape = z.strictObject(streamFields);
+const optionsSchema = z.strictObject(streamFields);
 
 export async function watchHls(
-  options: z.input<typeof optionsShape>,
+  options: z.input<typeof optionsSchema>,
   seconds: number,
-  isEnough = (_: Seen): boolean => false,
-): Promise<Seen> {
+  isEnough = (_: ViewerPlayback): boolean => false,
+): Promise<ViewerPlayback> {
   const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onFault: (error) => void seen.failures.push(String(error)) });
-  const seen: Seen = { firstFrameMs: null, stallsMs: [], rates: [], latencyMs: null, failures: [] };
+  const seen: ViewerPlayback = { firstFrameMs: null, stallsMs: [], rates: [], latencyMs: null, failures: [] };
   const series = (name: string, tags?: Tags) => {
     const note = (value: number | boolean): void => {
       if (name === 'hls_first_frame') seen.firstFrameMs = Number(value);
@@ -42,27 +42,27 @@ export async function watchHls(
     return { record: note, add: note, set: note };
   };
   const recorder: Recorder = { trend: series, counter: series, rate: series, gauge: series };
-  const parsed = optionsShape.parse(options);
-  const link = loadLink(parsed, () => Buffer.alloc(0));
-  const audience = new Audience({ options: parsed, series: createHlsSeries(recorder), recorder, clock, admitTarget: () => {}, link });
+  const parsed = optionsSchema.parse(options);
+  const link = loadConnectionSettings(parsed, () => Buffer.alloc(0));
+  const audience = new HlsViewerGroup({ options: parsed, series: createHlsSeries(recorder), recorder, clock, admitTarget: () => {}, link });
   const controller = new AbortController();
   const fail = (cause: string, example: string): void => void seen.failures.push(`${cause}: ${example}`);
   const { signal } = controller;
   let reason: string | null = null;
   const base = { values: {}, rng: createRng(1), signal, fail, broken: fail };
   const context = Object.defineProperty(base, 'leaving', { get: () => reason }) as unknown as EndpointContext;
-  const watching = new Watching(audience, { context, captured: {}, cookies: null });
+  const watching = new PlaybackSession(audience, { context, captured: {}, cookies: null });
   const leave = (): void => {
     reason = 'leave';
     controller.abort('leave');
     watching.leave();
   };
-  const looking = setInterval(() => (isEnough(seen) ? leave() : audience.count()), 200);
+  const sampleTimer = setInterval(() => (isEnough(seen) ? leave() : audience.recordMetrics()), 200);
   const leaving = setTimeout(leave, seconds * 1000);
   try {
     await watching.run(clock.nowMs(), () => {});
   } finally {
-    clearInterval(looking);
+    clearInterval(sampleTimer);
     clearTimeout(leaving);
     await audience.transport.close();
     clock.close();

@@ -7,13 +7,13 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { cachedDebian, debianFolder, type Recipe } from '../../../tools/lab/boot/debian.ts';
-import { type Need, needFor } from '../parts.ts';
+import { cachedDebian, type DebianRecipe, debianFolder } from '../../../tools/lab/boot/debian.ts';
+import { needFor, type Prerequisite } from '../parts.ts';
 import { declarePrograms, withMachinePath } from '../program-gate.ts';
 import { startDaemon, whenReady } from './daemon.ts';
 import { freePort } from './ports.ts';
 
-const DEBIAN: Recipe = { name: 'asterisk', suite: 'bullseye', packages: ['asterisk', 'asterisk-ooh323'] };
+const DEBIAN: DebianRecipe = { name: 'asterisk', suite: 'bullseye', packages: ['asterisk', 'asterisk-ooh323'] };
 const MODULES = [
   'res_timing_timerfd res_sorcery_config res_pjproject res_rtp_asterisk res_clioriginate pbx_config chan_ooh323',
   'codec_ulaw codec_alaw app_echo app_read app_senddtmf app_playtones app_verbose',
@@ -49,7 +49,7 @@ export interface Asterisk {
 }
 
 /** Builds the Debian image if it does not exist. */
-export function needsAsterisk(): Need {
+export function needsAsterisk(): Prerequisite {
   if (process.platform !== 'linux' || process.arch !== 'x64') return needFor('Asterisk is run on Linux for x64 only');
   if (existsSync(debianFolder(DEBIAN))) return needFor('');
   if (process.getuid?.() !== 0) return needFor('building the Debian image for Asterisk needs root');

@@ -5,7 +5,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startDaemon, whenReady, withOtherPorts } from './daemon.ts';
+import { retryOnPortConflict, startDaemon, whenReady } from './daemon.ts';
 import type { Phone } from './phone.ts';
 import { freePort, isUdpPortTaken } from './ports.ts';
 
@@ -17,7 +17,7 @@ export interface BaresipOptions {
 
 const MODULES = ['g711', 'g722', 'vp8', 'ausine', 'aufile', 'fakevideo', 'srtp'];
 
-export const startBaresip = (options: BaresipOptions = {}): Promise<Phone> => withOtherPorts(() => startOnce(options));
+export const startBaresip = (options: BaresipOptions = {}): Promise<Phone> => retryOnPortConflict(() => startOnce(options));
 
 async function startOnce({ account = [], config = [] }: BaresipOptions): Promise<Phone> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-baresip-'));

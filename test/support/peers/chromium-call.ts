@@ -16,15 +16,15 @@ import type { EndpointContext } from '../../../node/endpoints/endpoint.ts';
 import { seriesLabel } from '../../../node/report/series.ts';
 import { createStatistics, type Statistics } from '../../../node/report/stats.ts';
 import { openPeers } from '../../../node/webrtc/peers.ts';
-import { PROFILES } from '../../../node/webrtc/profiles.ts';
-import type { VideoCodec } from '../../../node/wire/pictures/types.ts';
+import { PUBLISH_PROFILES } from '../../../node/webrtc/profiles.ts';
+import type { RtcVideoCodec } from '../../../node/wire/pictures/types.ts';
 import { createAdmission } from '../../../node/worker/targets.ts';
 import { createTimers } from '../../../node/worker/timers.ts';
-import { OWN_ADDRESS } from '../own-network.ts';
+import { NAMESPACE_ADDRESS } from '../own-network.ts';
 import { until } from '../until.ts';
 
 export interface CallInit {
-  readonly codec: VideoCodec;
+  readonly codec: RtcVideoCodec;
   readonly offerer: 'we' | 'chromium';
   readonly isLayered: boolean;
   /** Drops every nth video packet in both directions. */
@@ -34,13 +34,13 @@ export interface CallInit {
 }
 
 /** Value by series: the mean of a trend, the ratio of a rate, or the sum of a counter. */
-type Figures = Readonly<Record<string, number>>;
+type MetricValues = Readonly<Record<string, number>>;
 
 export interface CallResult {
-  readonly ours: Figures;
-  readonly browser: Figures;
+  readonly ours: MetricValues;
+  readonly browser: MetricValues;
   /** Keyed by type and kind, such as `inbound-rtp video`. */
-  readonly stats: Readonly<Record<string, Figures>>;
+  readonly stats: Readonly<Record<string, MetricValues>>;
   readonly troubles: readonly string[];
   readonly publishers: readonly string[];
   /** Number of packets received by the page's STUN server, which is not a target. */
@@ -70,15 +70,15 @@ const PAGE = `<video autoplay></video><script type="module">
   await post('/stats', JSON.stringify(Object.fromEntries(named)));
 </script>`;
 
-function figuresOf(statistics: Statistics): Figures {
-  const figures: Record<string, number> = {};
+function metricValuesOf(statistics: Statistics): MetricValues {
+  const values: Record<string, number> = {};
   for (const { metric, tags, data } of statistics.snapshot().series) {
     const label = seriesLabel(metric.replace('webrtc_', ''), tags);
-    if (data.kind === 'trend') figures[label] = data.sum / data.count;
-    if (data.kind === 'rate') figures[label] = data.pass / data.total;
-    if (data.kind === 'counter') figures[label] = data.sum;
+    if (data.kind === 'trend') values[label] = data.sum / data.count;
+    if (data.kind === 'rate') values[label] = data.pass / data.total;
+    if (data.kind === 'counter') values[label] = data.sum;
   }
-  return figures;
+  return values;
 }
 
 if (call.dropsEvery !== undefined) {
@@ -93,22 +93,22 @@ const clock = createTimers({ nowMs: monotonicNowMs, onFired: nothing, onFault: (
 const health = { taint: nothing, socketDrops: nothing };
 const ours = createStatistics();
 const theirs = createStatistics();
-const peers = openPeers({ clock, health, recorder: ours, admitTarget: createAdmission([`${OWN_ADDRESS}:*`]) });
-const { audio, video } = PROFILES['camera-360p'];
+const peers = openPeers({ clock, health, recorder: ours, admitTarget: createAdmission([`${NAMESPACE_ADDRESS}:*`]) });
+const { audio, video } = PUBLISH_PROFILES['camera-360p'];
 const peer = peers.open({
   name: 'light',
   rng: createRng(1),
   dueMs: clock.nowMs(),
   sends: { audio, video: { ...video, codecs: [call.codec], isLayered: call.isLayered } },
   receives: { audio: 1, video: 1 },
-  toward: OWN_ADDRESS,
+  toward: NAMESPACE_ADDRESS,
   iceServers: [],
   isRelayOnly: false,
   ports: 'own',
   channels: null,
   timeoutMs: 60_000,
   onConnected: nothing,
-  onTrouble: trouble,
+  onProblem: trouble,
   onFailed: ({ cause, detail }) => trouble(cause, detail),
 });
 
@@ -116,7 +116,7 @@ let stats: CallResult['stats'] | undefined;
 const routes: Record<string, (body: string) => unknown> = {
   '/': () => PAGE,
   '/offer': () => peer.offer(),
-  '/description': (sdp) => (call.offerer === 'we' ? peer.takeAnswer(sdp) : peer.answer(sdp)),
+  '/description': (sdp) => (call.offerer === 'we' ? peer.applyAnswer(sdp) : peer.answer(sdp)),
   '/candidate': (line) => (call.isUnlisted ? '' : peer.addCandidate(line)),
   '/stats': (body) => {
     stats = JSON.parse(body);
@@ -137,7 +137,7 @@ const factory = await endpointType.prepare({
   wallNowMs,
   clock,
   health,
-  admitTarget: createAdmission(['127.0.0.1:8080', ...(call.isUnlisted ? [] : [`${OWN_ADDRESS}:*`])]),
+  admitTarget: createAdmission(['127.0.0.1:8080', ...(call.isUnlisted ? [] : [`${NAMESPACE_ADDRESS}:*`])]),
   workFolder: folder,
   scenarioFolder: folder,
 });
@@ -147,9 +147,9 @@ const context: Partial<EndpointContext> = {
   graceMs: 6_000,
   leaving: null,
   fail: trouble,
-  broken: trouble,
+  reportGeneratorError: trouble,
   joined: nothing,
-  thrownOut: nothing,
+  disconnected: nothing,
 };
 const visit = factory.create(context as EndpointContext);
 const visited = visit.run();
@@ -164,8 +164,8 @@ rmSync(folder, { recursive: true });
 
 const publishers = (factory.takeSeries?.() ?? []).map(({ tags }) => `${tags.publisher} ${tags.media}`).sort();
 const result: CallResult = {
-  ours: figuresOf(ours),
-  browser: figuresOf(theirs),
+  ours: metricValuesOf(ours),
+  browser: metricValuesOf(theirs),
   stats: stats ?? {},
   troubles: troublesOfCall,
   publishers,

@@ -53,7 +53,7 @@ export async function whenReady(daemon: Daemon, isReady: () => boolean | Promise
 }
 
 /** Retries once with other ports, because another process may have taken a port since it was found free. */
-export async function withOtherPorts<T>(start: () => Promise<T>): Promise<T> {
+export async function retryOnPortConflict<T>(start: () => Promise<T>): Promise<T> {
   try {
     return await start();
   } catch (error) {

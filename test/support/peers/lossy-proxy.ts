@@ -11,7 +11,7 @@ export interface LossyProxy {
   readonly close: () => Promise<void>;
 }
 
-export interface Faults {
+export interface LossyProxyFaults {
   readonly seed: number;
   /** Fractions of all datagrams, in both directions. */
   readonly loss?: number;
@@ -22,7 +22,7 @@ export interface Faults {
 
 const HELD_MS_MAX = 30;
 
-export async function startLossyProxy(serverPort: number, { seed, loss = 0, repeat = 0, swap = 0 }: Faults): Promise<LossyProxy> {
+export async function startLossyProxy(serverPort: number, { seed, loss = 0, repeat = 0, swap = 0 }: LossyProxyFaults): Promise<LossyProxy> {
   const rng = createRng(seed);
   const counts = { passed: 0, lost: 0, repeated: 0, swapped: 0 };
   const front = createSocket('udp4');

@@ -4,7 +4,7 @@
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Daemon, startDaemon, whenReady, withOtherPorts } from './daemon.ts';
+import { type Daemon, retryOnPortConflict, startDaemon, whenReady } from './daemon.ts';
 import { freePort, isUdpPortTaken } from './ports.ts';
 
 export interface SippUas extends Daemon {
@@ -28,7 +28,7 @@ function scenarioFlags(scenario: string): string[] {
 
 /** Answers calls, and echoes RTP if `isEchoing` is set. Exits after `calls` calls, if given. */
 export const startSippUas = (scenario = 'uas', options: UasOptions = {}): Promise<SippUas> =>
-  withOtherPorts(() => startOnce(scenario, options));
+  retryOnPortConflict(() => startOnce(scenario, options));
 
 async function startOnce(scenario: string, { isEchoing = true, calls = 0 }: UasOptions): Promise<SippUas> {
   const port = await freePort();

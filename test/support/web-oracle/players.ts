@@ -5,11 +5,11 @@ import dns from 'node:dns';
 import { basename } from 'node:path';
 import { promisify } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
-import { startLab } from '../worker-lab.ts';
-import type { Recorder } from './server.ts';
+import { startWorkerHarness } from '../worker-lab.ts';
+import type { RecordingServer } from './server.ts';
 
 /** One user action. `to` is a location on the recording server. */
-export interface Step {
+export interface JourneyAction {
   readonly to: string;
   readonly method?: 'GET' | 'POST' | 'PUT' | 'DELETE' | 'HEAD';
   readonly form?: Readonly<Record<string, string | readonly string[]>>;
@@ -18,13 +18,13 @@ export interface Step {
   readonly text?: string;
 }
 
-export type Player = (steps: readonly Step[], recorder: Recorder) => Promise<void>;
+export type JourneyClient = (steps: readonly JourneyAction[], recorder: RecordingServer) => Promise<void>;
 
-const fieldsOf = ({ form = {} }: Step): [string, string][] =>
+const fieldsOf = ({ form = {} }: JourneyAction): [string, string][] =>
   Object.entries(form).flatMap(([name, values]) => [values].flat().map((value): [string, string] => [name, value]));
 
-export const chromiumPlayer =
-  (browser: Browser): Player =>
+export const chromiumClient =
+  (browser: Browser): JourneyClient =>
   async (steps, recorder) => {
     const context = await browser.newContext();
     try {
@@ -35,7 +35,7 @@ export const chromiumPlayer =
     }
   };
 
-async function stepInPage(page: Page, step: Step, url: string): Promise<void> {
+async function stepInPage(page: Page, step: JourneyAction, url: string): Promise<void> {
   const { method = 'GET', files = {}, text } = step;
   const isForm = step.form !== undefined || step.files !== undefined;
   // A 204 does not navigate, which Playwright reports as an error.
@@ -65,7 +65,7 @@ async function stepInPage(page: Page, step: Step, url: string): Promise<void> {
   await Promise.all([page.waitForEvent('load'), page.evaluate('document.forms[0].submit()')]);
 }
 
-export const curlPlayer: Player = async (steps, recorder) => {
+export const curlClient: JourneyClient = async (steps, recorder) => {
   const args = steps.flatMap((step, index) => {
     const { method = 'GET', files, text } = step;
     const url = recorder.urlOf(step.to);
@@ -96,7 +96,7 @@ function withLocalNames<T>(work: () => Promise<T>): Promise<T> {
   });
 }
 
-export const quiltPlayer: Player = (steps, recorder) =>
+export const quiltClient: JourneyClient = (steps, recorder) =>
   withLocalNames(async () => {
     const requests = steps.map(({ to, method = 'GET', form, files, text }) => ({
       url: recorder.urlOf(to),
@@ -118,7 +118,11 @@ export const quiltPlayer: Player = (steps, recorder) =>
     const hosts = ['127.0.0.1', 'login.shop.localhost', 'www.shop.localhost', 'other.localhost'];
     const targets = hosts.flatMap((host) => recorder.ports.map((port) => `${host}:${port}`));
     const folder = Object.values(steps.find(({ files }) => files !== undefined)?.files ?? {})[0];
-    const lab = await startLab({ scenario, targets, ...(folder === undefined ? {} : { scenarioFolder: folder.replace(/\/[^/]*$/, '') }) });
+    const lab = await startWorkerHarness({
+      scenario,
+      targets,
+      ...(folder === undefined ? {} : { scenarioFolder: folder.replace(/\/[^/]*$/, '') }),
+    });
     await lab.runAll();
     await lab.close();
   });

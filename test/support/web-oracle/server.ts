@@ -6,7 +6,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
 
 /** A received request. Locations are written with the origin's name, e.g. `one/path`. */
-export interface Seen {
+export interface RecordedWebRequest {
   readonly request: string;
   readonly cookie: string;
   readonly body: string;
@@ -14,17 +14,17 @@ export interface Seen {
   readonly connection: number;
 }
 
-export interface Recorder {
+export interface RecordingServer {
   /** Converts `one/path?query` to a URL. The names are defined in `origins`. */
-  readonly urlOf: (place: string) => string;
+  readonly urlOf: (location: string) => string;
   /** Returns the requests received since the last call. */
-  readonly take: () => Seen[];
+  readonly take: () => RecordedWebRequest[];
   readonly ports: readonly number[];
   readonly close: () => void;
 }
 
 /** Maps each origin name to a host and one of the two ports. */
-const places: Readonly<Record<string, readonly [host: string, port: 0 | 1]>> = {
+const origins: Readonly<Record<string, readonly [host: string, port: 0 | 1]>> = {
   one: ['127.0.0.1', 0],
   two: ['127.0.0.1', 1],
   login: ['login.shop.localhost', 0],
@@ -33,7 +33,7 @@ const places: Readonly<Record<string, readonly [host: string, port: 0 | 1]>> = {
 };
 
 /** Maps a path to a status and headers, which may contain origin names. Any other path returns a page. */
-const answers: Readonly<Record<string, readonly [status: number, fields: Readonly<Record<string, string | readonly string[]>>]>> = {
+const responses: Readonly<Record<string, readonly [status: number, fields: Readonly<Record<string, string | readonly string[]>>]>> = {
   '/login': [302, { location: '/home', 'set-cookie': ['sid=s1; HttpOnly', 'theme=dark; Path=/'] }],
   '/home': [308, { location: '/home/' }],
   '/301': [301, { location: '/end' }],
@@ -94,22 +94,22 @@ const answers: Readonly<Record<string, readonly [status: number, fields: Readonl
 
 const codings: Readonly<Record<string, (text: string) => Buffer>> = { gzip: gzipSync, br: brotliCompressSync, deflate: deflateSync };
 
-export async function startRecorder(): Promise<Recorder> {
-  let seen: Seen[] = [];
+export async function startRecordingServer(): Promise<RecordingServer> {
+  let seen: RecordedWebRequest[] = [];
   const connections = new Map<Socket, number>();
   let ports: number[] = [];
   const hostOf = ([host, port]: readonly [string, 0 | 1]): string => `${host}:${ports[port]}`;
   const fill = (text: string): string =>
     text.replace(
       /\{(\w+)(-host)?\}/g,
-      (_, name: string, isHost?: string) => `${isHost ? '' : 'http://'}${hostOf(places[name] ?? ['', 0])}`,
+      (_, name: string, isHost?: string) => `${isHost ? '' : 'http://'}${hostOf(origins[name] ?? ['', 0])}`,
     );
-  const nameOf = (host = ''): string => Object.keys(places).find((name) => hostOf(places[name] ?? ['', 0]) === host) ?? host;
+  const nameOf = (host = ''): string => Object.keys(origins).find((name) => hostOf(origins[name] ?? ['', 0]) === host) ?? host;
 
-  const answer = (request: IncomingMessage, response: ServerResponse): void => {
+  const respond = (request: IncomingMessage, response: ServerResponse): void => {
     const { url = '' } = request;
     const path = url.replace(/\?.*$/, '');
-    const [status, fields] = answers[url] ?? answers[path] ?? [200, {}];
+    const [status, fields] = responses[url] ?? responses[path] ?? [200, {}];
     for (const [name, value] of Object.entries(fields)) response.setHeader(name, typeof value === 'string' ? fill(value) : [...value]);
     const coding = codings[path.slice(1)];
     const page = `<!doctype html><title>${path}</title><p id=text>${path} says grüße</p>`;
@@ -130,7 +130,7 @@ export async function startRecorder(): Promise<Recorder> {
         const body = await bodyText(Buffer.concat(chunks), type);
         seen.push({ request: `${request.method} ${nameOf(host)}${request.url}`, cookie, body, connection });
       }
-      answer(request, response);
+      respond(request, response);
     });
   };
   const servers = [createServer(listener), createServer(listener)];
@@ -138,9 +138,9 @@ export async function startRecorder(): Promise<Recorder> {
   ports = servers.map((server) => (server.address() as AddressInfo).port);
   return {
     ports,
-    urlOf(place) {
-      const name = /^\w+/.exec(place)?.[0] ?? '';
-      return `http://${hostOf(places[name] ?? ['', 0])}${place.slice(name.length)}`;
+    urlOf(location) {
+      const name = /^\w+/.exec(location)?.[0] ?? '';
+      return `http://${hostOf(origins[name] ?? ['', 0])}${location.slice(name.length)}`;
     },
     take() {
       const taken = seen;

@@ -2,21 +2,21 @@
 // `sip` and `h323` use the same media and peer, so each is the other's baseline.
 
 import { measureDeltas } from '../media/deltas.ts';
-import { HOST, type Lab, root, sleep } from '../media/lab.ts';
+import { type BenchHarness, HOST, root, sleep } from '../media/lab.ts';
 import { startLoadedWorker } from '../media/loaded-worker.ts';
-import { requireStanding } from '../media/sip-worker.ts';
+import { requireCallsEstablished } from '../media/sip-worker.ts';
 
-export const TYPES = ['h323', 'sip'] as const;
+export const CALL_TYPES = ['h323', 'sip'] as const;
 
-export interface HeldInit {
-  readonly type: (typeof TYPES)[number];
+export interface HeldCallsInit {
+  readonly type: (typeof CALL_TYPES)[number];
   readonly calls: number;
   readonly video: 'video-150k' | false;
   /** Duration of the ramp, and of the measurement. */
   readonly seconds: number;
 }
 
-export interface Held {
+export interface HeldCallsResult {
   readonly cores: number;
   /** Measured after a garbage collection. */
   readonly residentBytes: number;
@@ -25,7 +25,7 @@ export interface Held {
 
 const SETTLE_MS = 1_000;
 
-export async function holdCalls(lab: Lab, { type, calls, video, seconds }: HeldInit): Promise<Held> {
+export async function holdCalls(lab: BenchHarness, { type, calls, video, seconds }: HeldCallsInit): Promise<HeldCallsResult> {
   const target = lab.start('peer', process.execPath, [`${root}node/main.ts`, 'target', '--port', 0, '--h323-port', 0]);
   const ports = JSON.parse(await target.line()) as Record<`${typeof type}Port`, number>;
   const address = `${HOST}:${ports[`${type}Port`]}`;
@@ -42,9 +42,11 @@ export async function holdCalls(lab: Lab, { type, calls, video, seconds }: HeldI
   await sleep(SETTLE_MS);
   const residentBytes = worker.residentBytes();
   for (const each of [worker, target]) await each.stop('SIGKILL');
-  requireStanding(tally, calls, type);
+  requireCallsEstablished(tally, calls, type);
   const cores = (cpuSeconds * 1000) / elapsedMs;
-  const [sent, received] = ['sent', 'received'].map((way) => Math.round((tally.sum(`${type}_rtp_bytes_${way}`) * 8) / elapsedMs / calls));
+  const [sent, received] = ['sent', 'received'].map((direction) =>
+    Math.round((tally.sum(`${type}_rtp_bytes_${direction}`) * 8) / elapsedMs / calls),
+  );
   const taken = `${cores.toFixed(3)} core and ${(residentBytes / 1e6).toFixed(1)} MB`;
   const late = `late p99 ${tally.percentile(`${type}_rtp_send_lateness`, 99).toFixed(1)} ms`;
   return { cores, residentBytes, words: `${calls} calls at ${taken}, each ${sent} kbit/s out and ${received} in, ${late}` };

@@ -8,26 +8,26 @@ import { fileURLToPath } from 'node:url';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
 import { cpuSecondsOf, quantile } from '../../bench-kit.ts';
-import { startWorker } from '../kit/one-worker.ts';
+import { startStandaloneWorker } from '../kit/one-worker.ts';
 
 export const CONNECTIONS = 50;
 const WARM_UP_MS = 2_000;
 export const root = fileURLToPath(new URL('../../../', import.meta.url));
 
 /** Returns the number of rounds and the measurement time. An external command is run for `seconds`, which is longer. */
-export function paceOf(isQuick: boolean): { readonly rounds: number; readonly forMs: number; readonly seconds: string } {
+export function roundsOf(isQuick: boolean): { readonly rounds: number; readonly forMs: number; readonly seconds: string } {
   const [rounds, forMs] = isQuick ? [1, 4_000] : [5, 6_000];
   return { rounds, forMs, seconds: String(Math.ceil((WARM_UP_MS + forMs) / 1000) + 5) };
 }
 
-export interface Server {
+export interface CountingServer {
   readonly port: number;
   readonly answered: () => Promise<number>;
   readonly close: () => void;
 }
 
 /** `file` is relative to this folder. */
-export async function startServer(file: string): Promise<Server> {
+export async function startServer(file: string): Promise<CountingServer> {
   const child = fork(join(root, 'tools/bench/http-rate', file));
   const [{ port }] = (await once(child, 'message')) as [{ port: number }];
   const answered = async (): Promise<number> => {
@@ -40,12 +40,12 @@ export async function startServer(file: string): Promise<Server> {
 
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-export interface Measured {
+export interface RequestRate {
   readonly perCoreSecond: number;
   readonly perSecond: number;
 }
 
-async function measure(server: Server, pid: number, forMs: number): Promise<Measured> {
+async function measure(server: CountingServer, pid: number, forMs: number): Promise<RequestRate> {
   await sleep(WARM_UP_MS);
   const startMs = monotonicNowMs();
   const startCpu = cpuSecondsOf(pid);
@@ -64,11 +64,11 @@ async function end(child: ChildProcess): Promise<void> {
 }
 
 /** Measures a standalone worker with the load of one claim. */
-export async function runWorker(server: Server, forMs: number, scheme = 'http', options = {}): Promise<Measured> {
+export async function runWorker(server: CountingServer, forMs: number, scheme = 'http', options = {}): Promise<RequestRate> {
   const url = `${scheme}://127.0.0.1:${server.port}/`;
   const behavior = { ...options, requests: [{ name: 'root', url, checks: [{ status: 200 }] }] };
   const load = { endpoints: CONNECTIONS, shape: [{ step: CONNECTIONS, for: '5m' }] };
-  const worker = await startWorker({ name: 'http-rate', groups: { users: { type: 'http', load, behavior } } }, [
+  const worker = await startStandaloneWorker({ name: 'http-rate', groups: { users: { type: 'http', load, behavior } } }, [
     `127.0.0.1:${server.port}`,
   ]);
   try {
@@ -79,12 +79,12 @@ export async function runWorker(server: Server, forMs: number, scheme = 'http', 
 }
 
 export async function runCommand(
-  server: Server,
+  server: CountingServer,
   forMs: number,
   command: string,
   args: readonly string[],
   scheme = 'http',
-): Promise<Measured> {
+): Promise<RequestRate> {
   const child = spawn(command, [...args, `${scheme}://127.0.0.1:${server.port}/`], { stdio: 'ignore' });
   await once(child, 'spawn');
   try {
@@ -95,8 +95,8 @@ export async function runCommand(
 }
 
 /** Runs the generators in turn for several rounds, and returns their median requests per core-second. */
-export async function compare(
-  generators: Readonly<Record<string, () => Promise<Measured>>>,
+export async function compareGenerators(
+  generators: Readonly<Record<string, () => Promise<RequestRate>>>,
   rounds: number,
 ): Promise<Record<string, number>> {
   const results = new Map<string, number[]>(Object.keys(generators).map((name) => [name, []]));
@@ -107,5 +107,5 @@ export async function compare(
       out(`${name.padEnd(20)} ${perSecond.toFixed(0).padStart(8)} requests/s ${perCoreSecond.toFixed(0).padStart(8)} per core-second`);
     }
   }
-  return Object.fromEntries([...results].map(([name, figures]) => [name, quantile(figures, 0.5)]));
+  return Object.fromEntries([...results].map(([name, rates]) => [name, quantile(rates, 0.5)]));
 }

@@ -3,30 +3,30 @@
 
 import { founderOf, type Ticket } from '../../../bootstrap/ticket.ts';
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
-import { receive } from '../../../node/core/append.ts';
+import { receiveEntries } from '../../../node/core/append.ts';
 import { type NodeConfig, timingFor } from '../../../node/core/config.ts';
 import { noEffects } from '../../../node/core/events.ts';
 import { heldSeq } from '../../../node/core/log.ts';
 import type { Capabilities, Claim, Message } from '../../../node/core/messages.ts';
 import { createNode } from '../../../node/core/node.ts';
-import { decisiveTip } from '../../../node/core/owned.ts';
+import { lastOwnershipDecision } from '../../../node/core/owned.ts';
 import type { NodeState } from '../../../node/core/state.ts';
 import { deliveryViewOf } from '../../../node/delivery/view.ts';
 import type { StatusView } from '../../../node/runtime/node-status.ts';
 import { createRuntimeClock } from '../../../node/runtime/runtime-clock.ts';
 import { createWindowSender, type WindowSender } from '../../../node/runtime/window-sender.ts';
 import { sleep } from '../kit/swarm-kit.ts';
-import type { Recording } from './recording.ts';
-import { createSender, type Sender } from './sender.ts';
+import type { WindowRecording } from './recording.ts';
+import { createIngestSender, type IngestSender } from './sender.ts';
 
 export const REGIONS = 6;
 const TICK_MS = 10;
 const FOLLOW_MS = 500;
-const CONNECTING_AT_ONCE = 8;
+const CONCURRENT_CONNECTS = 8;
 const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 
 interface Member {
-  readonly sender: Sender;
+  readonly sender: IngestSender;
   readonly windows: WindowSender;
   readonly capabilities: Capabilities;
   /** Spreads the senders evenly over each second and each reporting period. */
@@ -37,20 +37,20 @@ interface Member {
   isDone: boolean;
 }
 
-export class Fleet {
+export class SenderFleet {
   /** Holds only the voters' entries, and is never stepped. */
   readonly state: NodeState;
   readonly totals = { windows: 0, checked: 0, retransmitted: 0 };
   readonly #ticket: Ticket;
-  readonly #recording: Recording;
+  readonly #recording: WindowRecording;
   readonly #members: Member[] = [];
-  #watcher: Sender | null = null;
-  #heard = { term: 0, heartbeat: 0, offsetMs: 0 };
+  #watcher: IngestSender | null = null;
+  #lastStatusAck = { term: 0, heartbeat: 0, offsetMs: 0 };
   #followedMs = 0;
   #viewed: NodeState['chain'] | null = null;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(ticket: Ticket, recording: Recording) {
+  constructor(ticket: Ticket, recording: WindowRecording) {
     this.#ticket = ticket;
     this.#recording = recording;
     const config = { self: 'fleet', founder: founderOf(ticket), timing: timingFor(ticket), randomSeed: 1, verifyOrder: () => true };
@@ -59,8 +59,9 @@ export class Fleet {
 
   /** Starts following the voters' log. */
   async watch(): Promise<void> {
-    const message = (heard: Message): void => void (heard.type === 'entries' && receive(this.state, noEffects(), heard.entries, null));
-    this.#watcher = await createSender(this.#ticket, { message, ack: () => {} });
+    const message = (received: Message): void =>
+      void (received.type === 'entries' && receiveEntries(this.state, noEffects(), received.entries, null));
+    this.#watcher = await createIngestSender(this.#ticket, { message, ack: () => {} });
     await this.#watcher.connect(this.#ticket.seeds[0]!);
     this.#timer = setInterval(() => this.#tick(), TICK_MS);
   }
@@ -79,7 +80,7 @@ export class Fleet {
         members.push(member);
       }
     };
-    await Promise.all(Array.from({ length: CONNECTING_AT_ONCE }, connectNext));
+    await Promise.all(Array.from({ length: CONCURRENT_CONNECTS }, connectNext));
     for (const member of members) {
       const { sender, capabilities } = member;
       sender.append('hello', { incarnation: 1, voter: false, role: 'load', capabilities, addresses: [], version: 'ingest-1000' });
@@ -90,7 +91,7 @@ export class Fleet {
 
   /** Claims the shards that the coordinator's status assigns to each sender, and reports them ready. */
   async claim({ nodes, shardMap }: StatusView): Promise<void> {
-    const decision = decisiveTip(this.state)!;
+    const decision = lastOwnershipDecision(this.state)!;
     const claims = shardMap.epochs.map((epoch, shard): Claim => ({ shard, epoch }));
     const byOwner = Map.groupBy(claims, ({ shard }) => nodes[shardMap.owners[shard]!]?.node);
     for (const member of this.#members) {
@@ -105,7 +106,7 @@ export class Fleet {
   /** Returns the time since T0, which is negative before T0, or null if T0 has not been decided. */
   sinceT0Ms(): number | null {
     const { t0SwarmMs } = this.state.chain;
-    return t0SwarmMs === null ? null : clock.nowMs() + this.#heard.offsetMs - t0SwarmMs;
+    return t0SwarmMs === null ? null : clock.nowMs() + this.#lastStatusAck.offsetMs - t0SwarmMs;
   }
 
   async stop(): Promise<void> {
@@ -115,7 +116,7 @@ export class Fleet {
   }
 
   async #createMember(index: number): Promise<Member> {
-    const sender = await createSender(this.#ticket, {
+    const sender = await createIngestSender(this.#ticket, {
       message: (message) => this.#onMessage(message),
       ack: (from, ack) => windows.ack(from, ack),
     });
@@ -143,11 +144,11 @@ export class Fleet {
   #onMessage(message: Message): void {
     if (message.type !== 'status-ack') return;
     const { term, heartbeat, swarmMs } = message;
-    const isNewer = term > this.#heard.term || (term === this.#heard.term && heartbeat > this.#heard.heartbeat);
-    if (isNewer) this.#heard = { term, heartbeat, offsetMs: swarmMs - clock.nowMs() };
+    const isNewer = term > this.#lastStatusAck.term || (term === this.#lastStatusAck.term && heartbeat > this.#lastStatusAck.heartbeat);
+    if (isNewer) this.#lastStatusAck = { term, heartbeat, offsetMs: swarmMs - clock.nowMs() };
   }
 
-  #replay({ phase, claims }: Member, number: number): ReturnType<Recording['replay']> {
+  #replay({ phase, claims }: Member, number: number): ReturnType<WindowRecording['replay']> {
     const startMs = Math.round((this.state.chain.t0SwarmMs ?? 0) + (number - 1 + phase) * 1000);
     return this.#recording.replay(Math.round(phase * this.#ticket.expectNodes), number, startMs, claims);
   }
@@ -188,7 +189,7 @@ export class Fleet {
       if (sinceT0Ms !== null) this.#closeWindows(member, sinceT0Ms);
       if (nowMs < member.reportAtMs) continue;
       member.reportAtMs = (Math.floor(nowMs / periodMs - phase) + 1 + phase) * periodMs;
-      const heartbeat = this.#heard.term === coordinator.term ? this.#heard.heartbeat : 0;
+      const heartbeat = this.#lastStatusAck.term === coordinator.term ? this.#lastStatusAck.heartbeat : 0;
       sender.send(coordinator.node, { type: 'status-report', term: coordinator.term, heartbeat, sentMs: nowMs });
     }
   }

@@ -7,7 +7,7 @@ import { isMainThread } from 'node:worker_threads';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 
 /** Totals since the start of the process, except the stall and the memory. */
-export interface Sample {
+export interface VoterSample {
   readonly wallMs: number;
   readonly loopCpuMs: number;
   /** Includes the time for which the loop was waiting for a core. */
@@ -30,7 +30,7 @@ if (isMainThread) {
     // Resetting the histogram loses the interval in progress, so this timer's own lateness is counted too.
     const lateMs = performance.now() - sampledMs - 1000;
     sampledMs = performance.now();
-    const sample: Sample = {
+    const sample: VoterSample = {
       wallMs: wallNowMs(),
       loopCpuMs: cpuMs(process.threadCpuUsage()),
       loopActiveMs: performance.eventLoopUtilization().active,

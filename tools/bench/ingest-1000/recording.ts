@@ -9,7 +9,7 @@ import { decodeWindow } from '../../../node/report/window-codec.ts';
 import { RUN_FILES } from '../../../node/runtime/run-folder.ts';
 import { readWindowFile } from '../../../node/runtime/window-file.ts';
 import { startTarget } from '../../target/target.ts';
-import type { SwarmKit } from '../kit/swarm-kit.ts';
+import type { SwarmHarness } from '../kit/swarm-kit.ts';
 
 /** The counter whose total in the report shows whether every window was summed exactly once. */
 export const CHECKED_METRIC = 'http_reqs';
@@ -68,7 +68,7 @@ interface Recorded {
   readonly checked: number;
 }
 
-export interface Recording {
+export interface WindowRecording {
   readonly meanBytes: number;
   /** Deterministic, so that a sender needs no spool. `checked` is the window's sum of CHECKED_METRIC. */
   replay(sender: number, number: number, startMs: number, claims: readonly string[]): { frame: WindowFrame; checked: number };
@@ -82,7 +82,7 @@ function recordedOf(payload: Uint8Array): Recorded[] {
   return [{ body, load: window.value.load, checked: sums.reduce((sum, each) => sum + each, 0) }];
 }
 
-export async function record(kit: SwarmKit, seconds: number): Promise<Recording> {
+export async function recordWindows(kit: SwarmHarness, seconds: number): Promise<WindowRecording> {
   const target = await startTarget({ port: 0 });
   const load = (perMeeting: number): string =>
     `perMeeting: ${perMeeting}\n    stay: { uniform: [10s, 20s] }\n    load: { shape: [{ ramp: 100%, over: 2s }, { hold: ${seconds}s }] }`;

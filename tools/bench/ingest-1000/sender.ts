@@ -4,8 +4,8 @@
 import type { Ticket } from '../../../bootstrap/ticket.ts';
 import { makeIdentity } from '../../../node/adapters/identity.ts';
 import { parseAddresses, peerOf } from '../../../node/adapters/mesh/dial.ts';
-import { createDirect, type Direct } from '../../../node/adapters/mesh/direct.ts';
-import { createHost, type Host } from '../../../node/adapters/mesh/host.ts';
+import { createDirectChannel, type DirectChannel } from '../../../node/adapters/mesh/direct.ts';
+import { createHost, type Libp2pHost } from '../../../node/adapters/mesh/host.ts';
 import { createInboundStreams } from '../../../node/adapters/mesh/inbound.ts';
 import { DEFAULT_MESH_LIMITS, newCounters } from '../../../node/adapters/mesh/limits.ts';
 import type { MeshHandlers } from '../../../node/adapters/mesh/types.ts';
@@ -27,12 +27,12 @@ import { createMessageCodec } from '../../../node/wire/message-codec.ts';
 /** A long dial timeout, because all senders and voters share two cores. */
 const LIMITS = { ...DEFAULT_MESH_LIMITS, dialMsMax: 60_000 };
 
-export interface SenderHandlers {
+export interface IngestSenderHandlers {
   readonly message: (message: Message) => void;
   readonly ack: (from: NodeId, ack: AckMessage) => void;
 }
 
-export interface Sender {
+export interface IngestSender {
   readonly id: NodeId;
   readonly prove: Prover;
   connect(address: string): Promise<void>;
@@ -43,26 +43,26 @@ export interface Sender {
   stop(): Promise<void>;
 }
 
-function openChannel(host: Host, protocol: string): Direct {
+function openChannel(host: Libp2pHost, protocol: string): DirectChannel {
   const open = async (peer: NodeId) => {
     const connection = host.getConnections().find(({ remotePeer }) => remotePeer.toString() === peer);
     return (await connection?.newStream(protocol).catch(() => null)) ?? null;
   };
-  return createDirect({ limits: LIMITS, counters: newCounters(), open, outage: () => undefined });
+  return createDirectChannel({ limits: LIMITS, counters: newCounters(), open, outage: () => undefined });
 }
 
-export async function createSender({ swarmId, swarmKey }: Ticket, heard: SenderHandlers): Promise<Sender> {
+export async function createIngestSender({ swarmId, swarmKey }: Ticket, listener: IngestSenderHandlers): Promise<IngestSender> {
   const self = makeIdentity();
   const entryCodec = createEntryCodec(swarmId);
   const codec = createMessageCodec(entryCodec);
   const handlers: MeshHandlers = {
     message(_from, bytes) {
       const decoded = codec.decodeMessage(bytes);
-      if (decoded.ok) heard.message(decoded.value.message);
+      if (decoded.ok) listener.message(decoded.value.message);
     },
     delivery(from, bytes) {
       const ack = decodeDelivery(bytes);
-      if (ack?.type === 'ack') heard.ack(from, ack);
+      if (ack?.type === 'ack') listener.ack(from, ack);
     },
     gossip: () => {},
     request: () => Promise.reject(new Error('a sender does not respond to requests')),

@@ -4,13 +4,13 @@
 
 import { execFileSync } from 'node:child_process';
 
-export interface BridgeLab {
+export interface BridgeNetwork {
   readonly hubAddress: string;
   addressOf(machine: number): string;
   /** Returns the command prefix that runs a command on this machine. Machine 0 is the hub. */
   inside(machine: number): readonly string[];
   /** Drops all traffic of the machine except that to and from this port of the hub. */
-  cut(machine: number, portLeft: number): void;
+  cut(machine: number, openPort: number): void;
   heal(machine: number): void;
   close(): void;
 }
@@ -19,13 +19,13 @@ const NETWORK = '10.92.0';
 const PREFIX = `qb${process.pid}`;
 const HUB = 0;
 
-const run = (program: string, words: readonly string[], input = ''): void => {
-  execFileSync(program, words, { input, stdio: ['pipe', 'ignore', 'pipe'] });
+const run = (program: string, args: readonly string[], input = ''): void => {
+  execFileSync(program, args, { input, stdio: ['pipe', 'ignore', 'pipe'] });
 };
-const ip = (...words: string[]): void => run('ip', words);
+const ip = (...args: string[]): void => run('ip', args);
 
 /** Creates the hub, which has the bridge, and machines 1 to `count`. */
-export function openBridgeLab(count: number): BridgeLab {
+export function openBridgeNetwork(count: number): BridgeNetwork {
   const spaceOf = (machine: number): string => `${PREFIX}-${machine}`;
   const inside = (machine: number): string[] => ['ip', 'netns', 'exec', spaceOf(machine)];
   const addressOf = (machine: number): string => `${NETWORK}.${machine + 1}`;
@@ -62,12 +62,12 @@ export function openBridgeLab(count: number): BridgeLab {
     hubAddress: addressOf(HUB),
     addressOf,
     inside,
-    cut: (machine, portLeft) =>
+    cut: (machine, openPort) =>
       nft(
         machine,
         `table ip cut {
-  chain in { type filter hook input priority 0; policy drop; iif lo accept; ip saddr ${addressOf(HUB)} tcp sport ${portLeft} accept; }
-  chain out { type filter hook output priority 0; policy drop; oif lo accept; ip daddr ${addressOf(HUB)} tcp dport ${portLeft} accept; }
+  chain in { type filter hook input priority 0; policy drop; iif lo accept; ip saddr ${addressOf(HUB)} tcp sport ${openPort} accept; }
+  chain out { type filter hook output priority 0; policy drop; oif lo accept; ip daddr ${addressOf(HUB)} tcp dport ${openPort} accept; }
 }`,
       ),
     heal: (machine) => nft(machine, 'delete table ip cut\n'),

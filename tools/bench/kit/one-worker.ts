@@ -16,7 +16,7 @@ import { parseScenario } from '../../../scenarios/parse.ts';
 const workerPath = fileURLToPath(new URL('../../../node/worker/worker.ts', import.meta.url));
 const GRANT_MS = 3_600_000;
 
-export interface OneWorker {
+export interface StandaloneWorker {
   readonly pid: number;
   /** Subscribes to the deltas that the worker sends to its node once per second. */
   readonly onDelta: (listener: (delta: Extract<FromWorker, { type: 'delta' }>) => void) => void;
@@ -24,7 +24,7 @@ export interface OneWorker {
 }
 
 /** `targets` are host:port pairs, as the manifest would list them. */
-export async function startWorker(scenario: object, targets: readonly string[]): Promise<OneWorker> {
+export async function startStandaloneWorker(scenario: object, targets: readonly string[]): Promise<StandaloneWorker> {
   const scenarioText = JSON.stringify(scenario);
   const types = await loadEndpointTypes();
   const parsed = parseScenario(scenarioText, 'bench.yaml', { endpointTypes: [...types.values()] });
@@ -48,8 +48,8 @@ export async function startWorker(scenario: object, targets: readonly string[]):
     rmSync(folder, { recursive: true, force: true });
   };
   try {
-    const place = { scenarioFile: 'bench.yaml', scenarioFolder: folder, variables: {}, workFolder: folder, workerIndex: 0 };
-    send({ type: 'setup', scenarioText, targets, ...place });
+    const locations = { scenarioFile: 'bench.yaml', scenarioFolder: folder, variables: {}, workFolder: folder, workerIndex: 0 };
+    send({ type: 'setup', scenarioText, targets, ...locations });
     await ready;
     const t0Ms = monotonicNowMs();
     send({ type: 'grant', untilMs: t0Ms + GRANT_MS });

@@ -2,8 +2,8 @@
 
 import type { Rng } from '../../../node/base/rng.ts';
 import { changesOf, markersOf } from '../../../node/report/analysis/changes.ts';
-import type { ChangedRun } from '../../../node/report/analysis/changes-figures.ts';
-import type { Change } from '../../../node/report/analysis/types.ts';
+import type { ChangeDetectionInput } from '../../../node/report/analysis/changes-figures.ts';
+import type { LevelShift } from '../../../node/report/analysis/types.ts';
 import type { EventSummary, MetricSummary, TimelineReport } from '../../../node/report/summary-types.ts';
 
 /** Returns factors around one whose logarithms follow an AR(1) process with this standard deviation. */
@@ -29,7 +29,7 @@ const DURATION: MetricSummary = {
 };
 
 /** Returns the detected changes for per-second request data of groups g0, g1 and so on. */
-export function changesIn(columns: readonly GroupColumns[], events: readonly EventSummary[] = []): Change[] {
+export function changesIn(columns: readonly GroupColumns[], events: readonly EventSummary[] = []): LevelShift[] {
   const atMs = columns[0]!.planned.map((_, second) => second * 1000);
   const none = atMs.map(() => 0);
   const groups = columns.map((each, index) => ({ ...each, group: `g${index}` }));
@@ -41,6 +41,10 @@ export function changesIn(columns: readonly GroupColumns[], events: readonly Eve
     metrics: groups.map(({ group, perS, p50, p95 }) => ({ metric: DURATION.metric, group, kind: 'trend', perS, p50, p95 })),
     causes: groups.map(({ group, errors }) => ({ side: 'target', group, cause: 'reset', perS: errors })),
   };
-  const run: ChangedRun = { run: { durationMs: atMs.length * 1000 }, events, categories: [{ category: 'http', metrics: [DURATION] }] };
+  const run: ChangeDetectionInput = {
+    run: { durationMs: atMs.length * 1000 },
+    events,
+    categories: [{ category: 'http', metrics: [DURATION] }],
+  };
   return changesOf(run, timeline, markersOf(run, timeline));
 }

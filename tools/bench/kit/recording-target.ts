@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { systemClock } from '../../target/clock.ts';
 import { DEFAULT_OPTIONS } from '../../target/options.ts';
-import { createService } from '../../target/service.ts';
+import { createTargetService } from '../../target/service.ts';
 import { buildHttp } from '../../target/target.ts';
 
 export interface Arrival {
@@ -19,12 +19,12 @@ export interface Arrival {
 export interface RecordingTarget {
   readonly url: string;
   readonly arrivals: readonly Arrival[];
-  forget(): void;
+  clear(): void;
   stop(): Promise<void>;
 }
 
 export async function startRecordingTarget(): Promise<RecordingTarget> {
-  const http = buildHttp(createService(DEFAULT_OPTIONS, systemClock));
+  const http = buildHttp(createTargetService(DEFAULT_OPTIONS, systemClock));
   const arrivals: Arrival[] = [];
   const connections = new WeakMap<Socket, number>();
   let connectionCount = 0;
@@ -40,7 +40,7 @@ export async function startRecordingTarget(): Promise<RecordingTarget> {
   return {
     url,
     arrivals,
-    forget: () => {
+    clear: () => {
       arrivals.length = 0;
     },
     async stop() {

@@ -17,7 +17,7 @@ export interface ClaimSpan {
   readonly toMs: number;
 }
 
-export interface RunEvidence {
+export interface RunClaims {
   /** The node that made each claim ('shard.epoch'). */
   readonly claimants: ReadonlyMap<string, NodeId>;
   readonly spans: readonly ClaimSpan[];
@@ -63,7 +63,7 @@ function spansIn(folder: string): ClaimSpan[] {
   return [...spans.values()];
 }
 
-export function readEvidence(folder: string): RunEvidence {
+export function readRunClaims(folder: string): RunClaims {
   const { shards } = JSON.parse(readFileSync(join(folder, RUN_FILES.plan), 'utf8')) as PlanFile;
   const stripes = shards[0]?.stripes ?? 1;
   if (shards.some((shard) => shard.stripes !== stripes)) throw new Error('only scenarios with one group are supported');

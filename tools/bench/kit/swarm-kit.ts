@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url';
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { childEnvironment } from '../../../node/adapters/environment.ts';
 import { killedWithParent } from '../../../node/programs/setpriv.ts';
-import { askControl, socketPathOf } from '../../../node/runtime/control.ts';
+import { sendControlRequest, socketPathOf } from '../../../node/runtime/control.ts';
 import type { StatusView } from '../../../node/runtime/node-status.ts';
 import { createRuntimeClock, wait } from '../../../node/runtime/runtime-clock.ts';
 
@@ -22,7 +22,7 @@ export const sourceEntry = join(rootPath, 'node/main.ts');
 const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 export const sleep = (ms: number): Promise<void> => wait(clock, ms);
 
-export interface StartInit {
+export interface HarnessStartOptions {
   /** The program to run. Default: the harness's build. */
   readonly entry?: string;
   readonly ticket?: string;
@@ -30,7 +30,7 @@ export interface StartInit {
   readonly inside?: readonly string[];
 }
 
-export interface Started {
+export interface HarnessProcess {
   readonly pid: number;
   readonly startedAtMs: number;
   /** Returns all output so far, from both streams. */
@@ -41,10 +41,10 @@ export interface Started {
   readonly ended: Promise<void>;
 }
 
-export interface SwarmKit {
+export interface SwarmHarness {
   readonly folder: string;
   writeScenario(text: string): string;
-  start(args: readonly string[], init?: StartInit): Started;
+  start(args: readonly string[], init?: HarnessStartOptions): HarnessProcess;
   /** Returns the PIDs of all processes of this harness. Zombies are excluded, because they have no command line. */
   pids(): number[];
 }
@@ -54,12 +54,12 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const GONE_MS_MAX = 5_000;
 
 /** Returns the other processes whose command line contains `text`. */
-function pidsWith(mark: string): number[] {
+function pidsWith(text: string): number[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid)
     .filter((name) => {
       try {
-        return readFileSync(join('/proc', name, 'cmdline'), 'utf8').includes(mark);
+        return readFileSync(join('/proc', name, 'cmdline'), 'utf8').includes(text);
       } catch {
         return false; // The process exited in the meantime.
       }
@@ -78,8 +78,8 @@ export function kill(pid: number, signal: NodeJS.Signals = 'SIGKILL'): void {
 function startIn(
   folder: string,
   args: readonly string[],
-  { entry = join(folder, 'dist/quilt-swarm.mjs'), ticket, inside = [] }: StartInit,
-): Started {
+  { entry = join(folder, 'dist/quilt-swarm.mjs'), ticket, inside = [] }: HarnessStartOptions,
+): HarnessProcess {
   const command = [...inside, ...killedWithParent([process.execPath, entry, ...args])];
   const startedAtMs = monotonicNowMs();
   const child: ChildProcess = spawn(command[0] as string, command.slice(1), {
@@ -104,7 +104,7 @@ async function close(folder: string): Promise<void> {
 }
 
 /** Runs `work` with a harness, and always cleans up afterward. */
-export async function withSwarmKit<T>(work: (kit: SwarmKit) => Promise<T>): Promise<T> {
+export async function withSwarmHarness<T>(work: (harness: SwarmHarness) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-bench-'));
   const onSignal = (signal: NodeJS.Signals): void => {
     for (const each of SIGNALS) process.removeListener(each, onSignal);
@@ -132,32 +132,32 @@ export async function withSwarmKit<T>(work: (kit: SwarmKit) => Promise<T>): Prom
 /** Waits until `poll` returns a value. Throws with the output of these processes if one of them exits or `limitMs` passes. */
 export async function until<T>(
   what: string,
-  look: () => Promise<T | null> | T | null,
-  of: readonly Started[],
+  poll: () => Promise<T | null> | T | null,
+  of: readonly HarnessProcess[],
   limitMs = 60_000,
   pollMs = 50,
 ): Promise<T> {
   const untilMs = monotonicNowMs() + limitMs;
   for (;;) {
-    const found = await look();
+    const found = await poll();
     if (found !== null) return found;
     const isEnded = of.some((each) => !each.isRunning());
     if (isEnded || monotonicNowMs() > untilMs) {
-      const words = of.map((each) => `[${each.pid}] ${each.text().slice(-1000)}`).join('\n');
-      throw new Error(`${isEnded ? 'a process exited' : `${limitMs} ms passed`} while waiting until ${what}:\n${words}`);
+      const output = of.map((each) => `[${each.pid}] ${each.text().slice(-1000)}`).join('\n');
+      throw new Error(`${isEnded ? 'a process exited' : `${limitMs} ms passed`} while waiting until ${what}:\n${output}`);
     }
     await sleep(pollMs);
   }
 }
 
 /** Returns the ticket that `quilt-swarm seed` prints first. */
-export const ticketOf = (seed: Started): Promise<string> =>
+export const ticketOf = (seed: HarnessProcess): Promise<string> =>
   until('the seed prints its ticket', () => /^(quilt\S+)\n/m.exec(seed.text())?.[1] ?? null, [seed]);
 
 /** Returns the status of the node with this data folder, without querying its coordinator, or null if it does not respond. */
 export async function statusOf(dataFolder: string): Promise<StatusView | null> {
-  const answer = await askControl(socketPathOf(dataFolder), { ask: 'status', direct: true });
-  return answer.ok && answer.value.ok ? (answer.value.value as StatusView) : null;
+  const response = await sendControlRequest(socketPathOf(dataFolder), { ask: 'status', direct: true });
+  return response.ok && response.value.ok ? (response.value.value as StatusView) : null;
 }
 
 export const pidOf = (dataFolder: string): number => Number(readFileSync(join(dataFolder, 'pid'), 'utf8'));

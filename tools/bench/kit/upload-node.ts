@@ -43,7 +43,7 @@ const residentMbMax = (process.resourceUsage().maxRSS * 1024) / 1e6;
 const wallS = (monotonicNowMs() - startedMs) / 1000;
 // Check completeness after measuring, because that is the coordinator's work and not the node's.
 const manifest = await writeManifest({ store: store.value, runId: 'bench', roster: ['node'], signal: never });
-if (!end.isWhole || !manifest.ok) throw new Error(JSON.stringify([end, manifest]));
+if (!end.isComplete || !manifest.ok) throw new Error(JSON.stringify([end, manifest]));
 const { gaps, fileCount, totalBytes } = manifest.value;
 const cost: UploadCost = { cpuS: (user + system) / 1e6, wallS, residentMbMax, sentBytes: totalBytes, files: fileCount, gaps: gaps.length };
 out(JSON.stringify(cost));

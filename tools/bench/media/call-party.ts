@@ -3,20 +3,20 @@
 
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { createRng } from '../../../node/base/rng.ts';
-import type { LocalMedia } from '../../../node/h323/control/types.ts';
+import type { H323LocalMedia } from '../../../node/h323/control/types.ts';
 import { createH323Stack } from '../../../node/h323/stack.ts';
-import type { Procedures } from '../../../node/h323/types.ts';
+import type { H323Procedures } from '../../../node/h323/types.ts';
 import { createUdpNetwork } from '../../../node/media/udp-network.ts';
 import { createSipStack } from '../../../node/sip/stack.ts';
-import type { CallListener } from '../../../node/sip/types.ts';
+import type { SipEventListener } from '../../../node/sip/types.ts';
 import { createTimers } from '../../../node/worker/timers.ts';
 import { type CallRate, type CallResult, callAtRate, type Dial } from './call-rate.ts';
 
 const HOST = '127.0.0.1';
 
-export type Signalling = { readonly sip: 'udp' | 'tcp' } | { readonly h323: Procedures };
+export type Signalling = { readonly sip: 'udp' | 'tcp' } | { readonly h323: H323Procedures };
 
-export interface PartyOrder {
+export interface PartyConfig {
   readonly signalling: Signalling;
   /** The callee's port. */
   readonly port: number;
@@ -36,7 +36,7 @@ const clock = createTimers({
   },
 });
 let retransmissions = 0;
-const parts = {
+const components = {
   clock,
   // Seed by PID, because two ends with the same random numbers never resolve master/slave determination.
   random: createRng(process.pid).float,
@@ -58,9 +58,9 @@ const sdp = [
   '',
 ].join('\r\n');
 
-async function openSip(transport: 'udp' | 'tcp', { port, rate }: PartyOrder): Promise<Dial> {
+async function openSip(transport: 'udp' | 'tcp', { port, rate }: PartyConfig): Promise<Dial> {
   const local = { host: HOST, port: rate === null ? port : 0, transport };
-  const stack = await createSipStack({ ...parts, local, lookup: async (host) => host });
+  const stack = await createSipStack({ ...components, local, lookup: async (host) => host });
   const user = rate === null ? 'service' : 'bench';
   const agent = await stack.createAgent({
     aor: `sip:${user}@${HOST}`,
@@ -76,7 +76,7 @@ async function openSip(transport: 'udp' | 'tcp', { port, rate }: PartyOrder): Pr
     },
   });
   return (dueMs, onUp, onEnd) => {
-    const onEvent: CallListener = (event, call) => {
+    const onEvent: SipEventListener = (event, call) => {
       if (event.kind === 'answered') onUp(call);
       else if (event.kind === 'failed') onEnd(event.cause);
       else if (event.kind === 'ended') onEnd(event.by === 'local' && event.responseMs !== null ? null : `ended-${event.by}`);
@@ -85,15 +85,15 @@ async function openSip(transport: 'udp' | 'tcp', { port, rate }: PartyOrder): Pr
   };
 }
 
-const media: LocalMedia = {
+const media: H323LocalMedia = {
   audio: { codecs: ['PCMU'], bitsPerSecond: 64_000, ptimeMs: 20, rtp: { host: HOST, port: 6000 }, rtcp: { host: HOST, port: 6001 } },
   video: null,
   content: null,
   hasTelephoneEvents: true,
 };
 
-async function openH323(procedures: Procedures, { port, rate }: PartyOrder): Promise<Dial> {
-  const stack = createH323Stack({ ...parts, wallMs: wallNowMs, host: HOST, product: 'quilt-swarm' });
+async function openH323(procedures: H323Procedures, { port, rate }: PartyConfig): Promise<Dial> {
+  const stack = createH323Stack({ ...components, wallMs: wallNowMs, host: HOST, product: 'quilt-swarm' });
   const terminal = await stack.createTerminal({
     role: 'terminal',
     aliases: [{ kind: 'name', text: 'bench' }],
@@ -122,15 +122,15 @@ async function openH323(procedures: Procedures, { port, rate }: PartyOrder): Pro
   };
 }
 
-async function obey(order: PartyOrder): Promise<void> {
-  const { signalling, rate } = order;
-  const dial = await ('sip' in signalling ? openSip(signalling.sip, order) : openH323(signalling.h323, order));
-  const sayReady = (): void => void process.send?.('ready');
-  if (rate === null) return sayReady();
-  const result = await callAtRate(clock, rate, dial, sayReady);
+async function runParty(config: PartyConfig): Promise<void> {
+  const { signalling, rate } = config;
+  const dial = await ('sip' in signalling ? openSip(signalling.sip, config) : openH323(signalling.h323, config));
+  const reportReady = (): void => void process.send?.('ready');
+  if (rate === null) return reportReady();
+  const result = await callAtRate(clock, rate, dial, reportReady);
   process.send?.({ ...result, retransmissions } satisfies PartyResult);
 }
 
-process.on('message', (order) => void obey(order as PartyOrder));
+process.on('message', (config) => void runParty(config as PartyConfig));
 process.on('disconnect', () => process.kill(process.pid));
 process.send?.('started');

@@ -4,14 +4,14 @@
 
 import { createHistogram, type Histogram, mergeEncoded, valueAtPercentile } from '../../../node/report/histogram.ts';
 import type { ErrorCount, Series } from '../../../node/report/stats-types.ts';
-import { reasonsOf } from '../../../node/runtime/health.ts';
+import { taintReasonsOf } from '../../../node/runtime/health.ts';
 import type { FromWorker, WorkerHealth } from '../../../node/worker/protocol.ts';
-import { message, type Program } from './lab.ts';
+import { type BenchProcess, nextMessage } from './lab.ts';
 
-export type Delta = Extract<FromWorker, { type: 'delta' }>;
+export type DeltaMessage = Extract<FromWorker, { type: 'delta' }>;
 
 /** The series of a span, each aggregated over all its tags. */
-export interface Tally {
+export interface DeltaTotals {
   /** Returns the sum of a counter, or 0 if it is absent. */
   readonly sum: (metric: string) => number;
   /** Returns the last value of a gauge, summed over its tags, or 0 if it is absent. */
@@ -26,7 +26,7 @@ export interface Tally {
   readonly health: readonly WorkerHealth[];
 }
 
-export interface Span {
+export interface MeasuredSpan {
   readonly elapsedMs: number;
   /** User and system time of all threads. */
   readonly cpuSeconds: number;
@@ -36,10 +36,10 @@ export interface Span {
   readonly deltas: number;
   readonly deltasTainted: number;
   readonly taints: readonly string[];
-  readonly tally: Tally;
+  readonly tally: DeltaTotals;
 }
 
-export function tallyOf(deltas: readonly Delta[]): Tally {
+export function totalsOf(deltas: readonly DeltaMessage[]): DeltaTotals {
   const sums = new Map<string, number>();
   const rates = new Map<string, { pass: number; total: number }>();
   const histograms = new Map<string, Histogram>();
@@ -73,17 +73,17 @@ export function tallyOf(deltas: readonly Delta[]): Tally {
   };
 }
 
-const asDelta = (received: unknown): Delta | null => ((received as FromWorker).type === 'delta' ? (received as Delta) : null);
+const asDelta = (received: unknown): DeltaMessage | null => ((received as FromWorker).type === 'delta' ? (received as DeltaMessage) : null);
 
 /** Measures `seconds` deltas (one per second), starting after the next one. */
-export async function measureDeltas(program: Program, seconds: number): Promise<Span> {
-  await message(program, asDelta);
+export async function measureDeltas(program: BenchProcess, seconds: number): Promise<MeasuredSpan> {
+  await nextMessage(program, asDelta);
   const startMs = performance.now();
   const startCpu = program.cpuSeconds();
-  const deltas: Delta[] = [];
-  while (deltas.length < seconds) deltas.push(await message(program, asDelta));
+  const deltas: DeltaMessage[] = [];
+  while (deltas.length < seconds) deltas.push(await nextMessage(program, asDelta));
   // Apply the node's taint rules (runtime/health.ts), not only the engine's own reports.
-  const reasons = deltas.map(({ health }) => reasonsOf([health]));
+  const reasons = deltas.map(({ health }) => taintReasonsOf([health]));
   return {
     elapsedMs: performance.now() - startMs,
     cpuSeconds: program.cpuSeconds() - startCpu,
@@ -91,6 +91,6 @@ export async function measureDeltas(program: Program, seconds: number): Promise<
     deltas: deltas.length,
     deltasTainted: reasons.filter((each) => each.length > 0).length,
     taints: [...new Set(reasons.flat())],
-    tally: tallyOf(deltas),
+    tally: totalsOf(deltas),
   };
 }

@@ -6,7 +6,7 @@ import { createRng } from '../../../node/base/rng.ts';
 import { createMediaEngine } from '../../../node/media/engine.ts';
 import type { MediaEngine, MediaPort, MediaSeries } from '../../../node/media/engine-types.ts';
 import { createMediaSeries } from '../../../node/media/metrics.ts';
-import { Mile } from '../../../node/media/mile.ts';
+import { ImpairedLink } from '../../../node/media/mile.ts';
 import { type PacketScript, scriptBitsPerSecond } from '../../../node/media/packet-script.ts';
 import { profileScript } from '../../../node/media/sources.ts';
 import { createUdpNetwork } from '../../../node/media/udp-network.ts';
@@ -69,7 +69,7 @@ async function open(load: EngineLoadInit): Promise<void> {
   const startMs = monotonicNowMs() + LEAD_MS;
   for (let endpoint = 0; endpoint < load.endpoints; endpoint++) {
     const port = ports[endpoint % ports.length] as MediaPort;
-    const mile = new Mile(timers, endpoint);
+    const mile = new ImpairedLink(timers, endpoint);
     if (load.impairment !== undefined) mile.set([load.impairment]);
     for (const kind of kinds) openStream(load, endpoint, { ...kind, port, mile }, startMs);
   }
@@ -79,14 +79,14 @@ async function open(load: EngineLoadInit): Promise<void> {
 function openStream(
   load: EngineLoadInit,
   endpoint: number,
-  { port, script, series, mile }: { port: MediaPort; script: PacketScript; series: MediaSeries; mile: Mile },
+  { port, script, series, mile: impairedLink }: { port: MediaPort; script: PacketScript; series: MediaSeries; mile: ImpairedLink },
   startMs: number,
 ): void {
   const payloadType = script.kind === 'audio' ? 0 : 96;
   // Random phases, as with real users.
   const startAtMs = startMs + rng.float() * script.cycleMs;
   engine.openStream({
-    mile,
+    impairedLink,
     port,
     remote: {
       host: HOST,

@@ -3,7 +3,7 @@
 // a worker without signaling.
 
 import type { Impairment } from '../../../node/plan/impairment.ts';
-import { type Lab, message, type Program } from './lab.ts';
+import { type BenchHarness, type BenchProcess, nextMessage } from './lab.ts';
 
 export type Profile = 'audio-80k' | 'video-150k';
 
@@ -29,10 +29,13 @@ export interface EngineLoadInit {
 export type FromChild = { readonly type: 'started' } | { readonly type: 'opened'; readonly network: 'mmsg' | 'dgram' };
 
 /** Resolves when all streams are open and scheduled. */
-export async function startEngineLoad(lab: Lab, load: EngineLoadInit): Promise<{ program: Program; network: 'mmsg' | 'dgram' }> {
+export async function startEngineLoad(
+  lab: BenchHarness,
+  load: EngineLoadInit,
+): Promise<{ program: BenchProcess; network: 'mmsg' | 'dgram' }> {
   const program = lab.fork('generator', 'tools/bench/media/engine-child.ts');
-  await message(program, (received) => ((received as FromChild).type === 'started' ? true : null));
-  const opened = message(program, (received) =>
+  await nextMessage(program, (received) => ((received as FromChild).type === 'started' ? true : null));
+  const opened = nextMessage(program, (received) =>
     (received as FromChild).type === 'opened' ? (received as FromChild & { type: 'opened' }) : null,
   );
   program.child.send(load);

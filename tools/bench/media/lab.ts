@@ -21,10 +21,10 @@ const STOP_MS_MAX = 5_000;
 /** Limit on buffered lines, because SIPp prints a screen every second that is never read. */
 const LINES_MAX = 1_000;
 
-export type Baseline = 'send' | 'receive' | 'echo' | 'webcast';
+export type CBaseline = 'send' | 'receive' | 'echo' | 'webcast';
 type Side = 'generator' | 'peer';
 
-export interface Program {
+export interface BenchProcess {
   readonly pid: number;
   readonly child: ChildProcess;
   /** Returns the next line of standard output. Rejects with the end of its standard error if it exits first, or after `limitMs`. */
@@ -38,13 +38,13 @@ export interface Program {
   readonly ended: Promise<void>;
 }
 
-export interface Lab {
+export interface BenchHarness {
   readonly folder: string;
   /** Builds and starts a C baseline. Throws if this machine has no compiler. */
-  readonly baseline: (name: Baseline, side: Side, args: readonly (string | number)[]) => Program;
-  readonly start: (side: Side, command: string, args: readonly (string | number)[]) => Program;
+  readonly baseline: (name: CBaseline, side: Side, args: readonly (string | number)[]) => BenchProcess;
+  readonly start: (side: Side, command: string, args: readonly (string | number)[]) => BenchProcess;
   /** Starts a Node script with an IPC channel, as a node forks its workers. */
-  readonly fork: (side: Side, script: string, nodeFlags?: readonly string[]) => Program;
+  readonly fork: (side: Side, script: string, nodeFlags?: readonly string[]) => BenchProcess;
 }
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -64,11 +64,11 @@ export function describeCores(): string {
 }
 
 /** Pins all threads of a process that was started elsewhere. */
-export function moveTo(side: Side, pid: number): void {
+export function pinProcess(side: Side, pid: number): void {
   if (sides !== null) execFileSync(tasksetPath, ['--all-tasks', '--pid', '--cpu-list', sides[side], String(pid)]);
 }
 
-function build(name: Baseline, folder: string): string {
+function build(name: CBaseline, folder: string): string {
   const path = join(folder, name);
   if (existsSync(path)) return path;
   const source = join(root, 'tools/bench/c', `${name}.c`);
@@ -91,11 +91,11 @@ function wrapped(side: Side, command: string, args: readonly (string | number)[]
 }
 
 /** Buffers the child's output lines until they are requested. */
-function lineQueue(child: ChildProcess, ended: Promise<void>, name: string): Program['line'] {
+function lineQueue(child: ChildProcess, ended: Promise<void>, name: string): BenchProcess['line'] {
   const lines: string[] = [];
-  let words = '';
+  let stderr = '';
   let wake = (): void => {};
-  child.stderr?.on('data', (chunk) => (words = (words + chunk).slice(-2000)));
+  child.stderr?.on('data', (chunk) => (stderr = (stderr + chunk).slice(-2000)));
   if (child.stdout !== null) {
     createInterface({ input: child.stdout }).on('line', (line) => {
       if (lines.push(line) > LINES_MAX) lines.shift();
@@ -112,8 +112,8 @@ function lineQueue(child: ChildProcess, ended: Promise<void>, name: string): Pro
     for (;;) {
       const line = lines.shift();
       if (line !== undefined) return line;
-      if (isEnded) throw new Error(`${name} exited without output on stdout: ${words.trim()}`);
-      if (performance.now() > untilMs) throw new Error(`${name} printed nothing for ${limitMs} ms: ${words.trim()}`);
+      if (isEnded) throw new Error(`${name} exited without output on stdout: ${stderr.trim()}`);
+      if (performance.now() > untilMs) throw new Error(`${name} printed nothing for ${limitMs} ms: ${stderr.trim()}`);
       await new Promise<void>((resolve) => {
         const late = setTimeout(resolve, Math.max(1, untilMs - performance.now()));
         wake = () => {
@@ -128,7 +128,7 @@ function lineQueue(child: ChildProcess, ended: Promise<void>, name: string): Pro
 export const residentBytesOf = (pid: number): number =>
   Number(/^VmRSS:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? Number.NaN) * 1024;
 
-function program(child: ChildProcess, name: string): Program {
+function program(child: ChildProcess, name: string): BenchProcess {
   const ended = new Promise<void>((resolve) => {
     // 'close' means that the output was read. It never fires if only an IPC channel was open and this side closed it.
     child.once(child.stdout === null ? 'exit' : 'close', () => resolve());
@@ -155,10 +155,10 @@ function program(child: ChildProcess, name: string): Program {
 }
 
 /** Runs `work`, and then always stops its processes and removes the folder. */
-export async function withLab<T>(work: (lab: Lab) => Promise<T>): Promise<T> {
+export async function withBenchHarness<T>(work: (lab: BenchHarness) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-bench-'));
-  const programs: Program[] = [];
-  const launch = (side: Side, command: string, args: readonly (string | number)[], isForked: boolean): Program => {
+  const programs: BenchProcess[] = [];
+  const launch = (side: Side, command: string, args: readonly (string | number)[], isForked: boolean): BenchProcess => {
     const [first, ...rest] = wrapped(side, command, args) as [string, ...string[]];
     const stdio = isForked ? (['ignore', 'inherit', 'inherit', 'ipc'] as const) : (['pipe', 'pipe', 'pipe'] as const);
     const child = spawn(first, rest, { cwd: folder, stdio: [...stdio], serialization: 'advanced' });
@@ -184,7 +184,7 @@ export async function withLab<T>(work: (lab: Lab) => Promise<T>): Promise<T> {
 }
 
 /** Returns the next message from a forked process that `choose` accepts. Rejects if the process exits first, or after `limitMs`. */
-export async function message<T>(from: Program, choose: (received: unknown) => T | null, limitMs = 30_000): Promise<T> {
+export async function nextMessage<T>(from: BenchProcess, choose: (received: unknown) => T | null, limitMs = 30_000): Promise<T> {
   const ending = new AbortController();
   const late = setTimeout(() => ending.abort(), limitMs);
   void from.ended.then(() => ending.abort());

@@ -4,10 +4,10 @@
 
 import { scriptPacketsPerSecond } from '../../../node/media/packet-script.ts';
 import { profileScript } from '../../../node/media/sources.ts';
-import { measureDeltas, type Span } from './deltas.ts';
+import { type MeasuredSpan, measureDeltas } from './deltas.ts';
 import { METRICS, type Profile, startEngineLoad } from './engine-load.ts';
-import { HOST, type Lab, sleep } from './lab.ts';
-import { figuresOf } from './parse.ts';
+import { type BenchHarness, HOST, sleep } from './lab.ts';
+import { parseNumbers } from './parse.ts';
 
 export const PROFILES: readonly Profile[] = ['audio-80k', 'video-150k'];
 const PORT = 21_000;
@@ -18,28 +18,28 @@ const WARM_UP_MS = 2_500;
 export const LATENESS_MS_MAX = 5;
 const CORE_FULL = 0.97;
 
-export interface Step {
+export interface LadderStep {
   readonly endpoints: number;
   readonly network: string;
-  readonly span: Span;
+  readonly span: MeasuredSpan;
   readonly cores: number;
   readonly latenessMsP99: number;
   /** Fraction of the due packets that were sent. */
-  readonly sentShare: number;
+  readonly sentFraction: number;
   /** Fraction of the expected echoes that were lost, as measured by the engine. */
-  readonly lostShare: number;
+  readonly lostFraction: number;
   /** Packets dropped at the generator's sockets, and at the echo's. */
   readonly ownDrops: number;
   readonly echoDrops: number;
   readonly echoCores: number;
 }
 
-export async function runStep(lab: Lab, endpoints: number, seconds: number): Promise<Step> {
+export async function runStep(lab: BenchHarness, endpoints: number, seconds: number): Promise<LadderStep> {
   const echo = lab.baseline('echo', 'peer', [HOST, PORT, PORTS]);
   await echo.line();
-  const ask = async (): Promise<Record<'dropsEver' | 'cpuSecondsEver', number>> => {
+  const readEchoCounters = async (): Promise<Record<'dropsEver' | 'cpuSecondsEver', number>> => {
     echo.child.stdin?.write('\n');
-    return figuresOf(await echo.line(), ['dropsEver', 'cpuSecondsEver']);
+    return parseNumbers(await echo.line(), ['dropsEver', 'cpuSecondsEver']);
   };
   const { program, network } = await startEngineLoad(lab, {
     endpoints,
@@ -53,22 +53,22 @@ export async function runStep(lab: Lab, endpoints: number, seconds: number): Pro
     remoteSsrc: null,
   });
   await sleep(WARM_UP_MS);
-  const before = await ask();
+  const before = await readEchoCounters();
   const span = await measureDeltas(program, seconds);
-  const after = await ask();
+  const after = await readEchoCounters();
   await program.stop('SIGKILL');
   await echo.stop('SIGKILL');
   const { tally, elapsedMs } = span;
   const lost = tally.rate(METRICS.lost);
-  const dueASecond = endpoints * PROFILES.reduce((sum, profile) => sum + scriptPacketsPerSecond(profileScript(profile)), 0);
+  const duePerS = endpoints * PROFILES.reduce((sum, profile) => sum + scriptPacketsPerSecond(profileScript(profile)), 0);
   return {
     endpoints,
     network,
     span,
     cores: (span.cpuSeconds * 1000) / elapsedMs,
     latenessMsP99: tally.percentile(METRICS.sendLateness, 99),
-    sentShare: tally.sum(METRICS.packetsSent) / (dueASecond * span.deltas),
-    lostShare: lost.total === 0 ? 0 : lost.pass / lost.total,
+    sentFraction: tally.sum(METRICS.packetsSent) / (duePerS * span.deltas),
+    lostFraction: lost.total === 0 ? 0 : lost.pass / lost.total,
     ownDrops: tally.health.reduce((sum, { socketDrops }) => sum + socketDrops, 0),
     echoDrops: after.dropsEver - before.dropsEver,
     echoCores: ((after.cpuSecondsEver - before.cpuSecondsEver) * 1000) / elapsedMs,
@@ -76,18 +76,19 @@ export async function runStep(lab: Lab, endpoints: number, seconds: number): Pro
 }
 
 /** Whether the generator is saturated: too busy, or dropping packets itself. */
-export const isFull = ({ cores, ownDrops }: Step): boolean => cores > CORE_FULL || ownDrops > 0;
+export const isSaturated = ({ cores, ownDrops }: LadderStep): boolean => cores > CORE_FULL || ownDrops > 0;
 
 /** Whether one core sent and measured everything on time, without a tainted window. */
-export const isHeld = (step: Step): boolean => !isFull(step) && step.latenessMsP99 <= LATENESS_MS_MAX && step.span.deltasTainted === 0;
+export const isSustained = (step: LadderStep): boolean =>
+  !isSaturated(step) && step.latenessMsP99 <= LATENESS_MS_MAX && step.span.deltasTainted === 0;
 
-const columns: readonly (readonly [title: string, value: (step: Step) => string])[] = [
+const columns: readonly (readonly [title: string, value: (step: LadderStep) => string])[] = [
   ['endpoints', ({ endpoints }) => String(endpoints)],
   ['cores', ({ cores }) => cores.toFixed(3)],
   ['us/s each', ({ cores, endpoints }) => ((cores * 1e6) / endpoints).toFixed(0)],
   ['late p99 ms', ({ latenessMsP99 }) => latenessMsP99.toFixed(2)],
-  ['sent %', ({ sentShare }) => (sentShare * 100).toFixed(1)],
-  ['lost %', ({ lostShare }) => (lostShare * 100).toFixed(2)],
+  ['sent %', ({ sentFraction }) => (sentFraction * 100).toFixed(1)],
+  ['lost %', ({ lostFraction }) => (lostFraction * 100).toFixed(2)],
   ['own drops', ({ ownDrops }) => String(ownDrops)],
   ['resident MB', ({ span }) => (span.residentBytes / 1e6).toFixed(0)],
   ['tainted', ({ span }) => `${span.deltasTainted}/${span.deltas}`],
@@ -100,7 +101,7 @@ const joined = (cells: readonly string[]): string =>
 
 export const ladderTitle = (): string => joined(columns.map(([title]) => title));
 
-export function ladderRow(step: Step): string {
+export function ladderRow(step: LadderStep): string {
   const reasons = step.span.taints.length === 0 ? '' : `  (${step.span.taints.join('; ')})`;
   return joined(columns.map(([, value]) => value(step))) + reasons;
 }

@@ -7,7 +7,7 @@ import { loadEndpointTypes } from '../../../node/runtime/registry.ts';
 import { WORKER_FLAGS } from '../../../node/runtime/worker-process.ts';
 import type { FromWorker, ToWorker } from '../../../node/worker/protocol.ts';
 import { parseScenario } from '../../../scenarios/parse.ts';
-import { type Lab, message, type Program } from './lab.ts';
+import { type BenchHarness, type BenchProcess, nextMessage } from './lab.ts';
 
 export interface LoadedWorkerInit {
   readonly scenarioText: string;
@@ -19,16 +19,19 @@ const SCENARIO_FILE = 'bench.yaml';
 const GRANT_MS = 600_000;
 
 /** Resolves when the worker has its shards. Endpoints then start on the scenario's schedule. */
-export async function startLoadedWorker(lab: Lab, { scenarioText, targets, nodeFlags = [] }: LoadedWorkerInit): Promise<Program> {
+export async function startLoadedWorker(
+  lab: BenchHarness,
+  { scenarioText, targets, nodeFlags = [] }: LoadedWorkerInit,
+): Promise<BenchProcess> {
   const types = await loadEndpointTypes();
   const parsed = parseScenario(scenarioText, SCENARIO_FILE, { endpointTypes: [...types.values()] });
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
   const program = lab.fork('generator', 'node/worker/worker.ts', [...WORKER_FLAGS, ...nodeFlags]);
-  const send = (order: ToWorker): boolean => program.child.send(order);
-  const ready = message(program, (received) => {
-    const answer = received as FromWorker;
-    if (answer.type === 'setup-failed') throw new Error(answer.message);
-    return answer.type === 'ready' ? true : null;
+  const send = (request: ToWorker): boolean => program.child.send(request);
+  const ready = nextMessage(program, (received) => {
+    const response = received as FromWorker;
+    if (response.type === 'setup-failed') throw new Error(response.message);
+    return response.type === 'ready' ? true : null;
   });
   send({
     type: 'setup',

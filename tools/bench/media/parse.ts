@@ -13,10 +13,10 @@ export function cpuListOf(text: string): number[] {
 }
 
 /** Parses a JSON line of numbers from send.c, receive.c or echo.c. Throws if a requested field is missing. */
-export function figuresOf<const Name extends string>(line: string, names: readonly Name[]): Record<Name, number> {
+export function parseNumbers<const Name extends string>(line: string, names: readonly Name[]): Record<Name, number> {
   const parsed = JSON.parse(line) as Record<string, unknown>;
-  const wrong = names.filter((name) => typeof parsed[name] !== 'number');
-  if (wrong.length > 0) throw new Error(`no ${wrong.join(', ')} in ${line}`);
+  const missing = names.filter((name) => typeof parsed[name] !== 'number');
+  if (missing.length > 0) throw new Error(`no ${missing.join(', ')} in ${line}`);
   return parsed as Record<Name, number>;
 }
 
@@ -27,7 +27,7 @@ export function shellTimesOf(line: string): number {
   return times.reduce((sum, [, minutes, seconds]) => sum + Number(minutes) * 60 + Number(seconds), 0);
 }
 
-export interface Line {
+export interface LinearFit {
   readonly slope: number;
   readonly intercept: number;
   /** Coefficient of determination, from 0 to 1. */
@@ -35,7 +35,7 @@ export interface Line {
 }
 
 /** Least-squares fit through at least two points with different x. */
-export function fitLine(points: readonly (readonly [x: number, y: number])[]): Line {
+export function fitLine(points: readonly (readonly [x: number, y: number])[]): LinearFit {
   const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
   const meanX = mean(points.map(([x]) => x));
   const meanY = mean(points.map(([, y]) => y));

@@ -13,15 +13,15 @@ export interface Contender {
 /** Returns the median of each contender, in order. Prints every round. */
 export async function alternate(contenders: readonly Contender[], rounds: number, unit: string): Promise<number[]> {
   const width = Math.max(...contenders.map(({ name }) => name.length));
-  const figures: number[][] = contenders.map(() => []);
+  const values: number[][] = contenders.map(() => []);
   for (let round = 0; round < rounds; round++) {
     for (const [index, { name, run }] of contenders.entries()) {
-      const { figure, words } = await run();
-      figures[index]?.push(figure);
-      out(`  ${name.padEnd(width)} ${Math.round(figure).toString().padStart(9)} ${unit}; ${words}`);
+      const { figure, words: detail } = await run();
+      values[index]?.push(figure);
+      out(`  ${name.padEnd(width)} ${Math.round(figure).toString().padStart(9)} ${unit}; ${detail}`);
     }
   }
-  const medians = figures.map((each) => quantile(each, 0.5));
+  const medians = values.map((each) => quantile(each, 0.5));
   for (const [index, { name }] of contenders.entries()) {
     const ratio = (medians[index] as number) / (medians[0] as number);
     out(

@@ -1,8 +1,8 @@
 // Makes calls with the `sip` endpoint type in a real worker process, as a node would run it.
 
-import type { Tally } from './deltas.ts';
+import type { DeltaTotals } from './deltas.ts';
 import type { Profile } from './engine-load.ts';
-import { HOST, type Lab, type Program } from './lab.ts';
+import { type BenchHarness, type BenchProcess, HOST } from './lab.ts';
 import { startLoadedWorker } from './loaded-worker.ts';
 
 export interface SipWorkerInit {
@@ -30,14 +30,14 @@ function scenarioOf({ calls, uasPort, rampS, audio, localPorts, srtp }: SipWorke
 }
 
 /** Throws unless nearly all calls are established, because the measurements would otherwise be meaningless. */
-export function requireStanding(tally: Tally, calls: number, type: 'sip' | 'h323' = 'sip'): void {
-  const standing = tally.level(`${type}_calls_active`);
-  if (standing < calls * 0.99)
-    throw new Error(`only ${standing} of ${calls} calls are established: ${JSON.stringify(tally.errors.slice(0, 3))}`);
+export function requireCallsEstablished(tally: DeltaTotals, calls: number, type: 'sip' | 'h323' = 'sip'): void {
+  const established = tally.level(`${type}_calls_active`);
+  if (established < calls * 0.99)
+    throw new Error(`only ${established} of ${calls} calls are established: ${JSON.stringify(tally.errors.slice(0, 3))}`);
 }
 
 /** Resolves when the worker has received its load. The calls are then established during the ramp. */
-export const startSipWorker = (lab: Lab, init: SipWorkerInit): Promise<Program> =>
+export const startSipWorker = (lab: BenchHarness, init: SipWorkerInit): Promise<BenchProcess> =>
   startLoadedWorker(lab, {
     scenarioText: scenarioOf(init),
     targets: [init.uasPort, ...init.mediaPorts].map((port) => `${HOST}:${port}`),

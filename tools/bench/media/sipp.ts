@@ -6,7 +6,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { HOST, type Lab, type Program, sleep } from './lab.ts';
+import { type BenchHarness, type BenchProcess, HOST, sleep } from './lab.ts';
 
 const sippPath = '/usr/bin/sipp';
 /** With the kernel's default buffer, SIPp loses messages above about 3,000 calls per second. */
@@ -28,7 +28,7 @@ function replaced(text: string, from: string, to: string): string {
   return text.replace(from, to);
 }
 
-function write(lab: Lab, name: string, content: string | Uint8Array): string {
+function write(lab: BenchHarness, name: string, content: string | Uint8Array): string {
   const path = join(lab.folder, name);
   writeFileSync(path, content);
   return path;
@@ -42,7 +42,7 @@ function withSdes(uas: string): string {
 }
 
 /** Starts SIPp's uas and resolves when it is ready. With `mediaPort`, its answer directs the media to that port instead of to SIPp. */
-export async function startUas(lab: Lab, port: number, mediaPort?: number, srtp: 'off' | 'sdes' = 'off'): Promise<Program> {
+export async function startUas(lab: BenchHarness, port: number, mediaPort?: number, srtp: 'off' | 'sdes' = 'off'): Promise<BenchProcess> {
   const text = srtp === 'sdes' ? withSdes(embedded('uas')) : embedded('uas');
   const scenario =
     mediaPort === undefined
@@ -70,7 +70,7 @@ export function uacCommand({ uasPort, port, rate, calls, holdMs }: SippCalls): {
 }
 
 /** Starts SIPp's uac, which plays audio in every call. */
-export function startUacWithAudio(lab: Lab, { uasPort, port, rate, calls, holdMs }: SippCalls): Program {
+export function startUacWithAudio(lab: BenchHarness, { uasPort, port, rate, calls, holdMs }: SippCalls): BenchProcess {
   // One second of mu-law silence. The content does not matter.
   const file = write(lab, 'second.ulaw', new Uint8Array(8000).fill(0xff));
   const play = `<nop><action><exec rtp_stream="${file},-1,0"/></action></nop>\n  <pause/>`;

@@ -24,16 +24,16 @@ const FIELDS = [
   'lastEntryMs',
 ] as const;
 type Field = (typeof FIELDS)[number];
-export type Row = Record<Field, number>;
+export type LogTrackerRow = Record<Field, number>;
 
 export const createRows = (nodes: number): SharedArrayBuffer =>
   new SharedArrayBuffer(nodes * FIELDS.length * Float64Array.BYTES_PER_ELEMENT);
 
-export function readRows(rows: SharedArrayBuffer): Row[] {
+export function readRows(rows: SharedArrayBuffer): LogTrackerRow[] {
   const numbers = new Float64Array(rows);
   const count = numbers.length / FIELDS.length;
   return Array.from({ length: count }, (_, node) => {
-    const row = {} as Row;
+    const row = {} as LogTrackerRow;
     FIELDS.forEach((field, column) => {
       row[field] = numbers[node * FIELDS.length + column] ?? 0;
     });
@@ -42,7 +42,7 @@ export function readRows(rows: SharedArrayBuffer): Row[] {
 }
 
 /** Returns true if every node has exactly the union of all written entries. */
-export function isOneLog(rows: readonly Row[]): boolean {
+export function hasConverged(rows: readonly LogTrackerRow[]): boolean {
   let entries = 0;
   let digest = 0;
   for (const row of rows) {
@@ -52,7 +52,7 @@ export function isOneLog(rows: readonly Row[]): boolean {
   return rows.every((row) => row.entries === entries && row.digest === digest);
 }
 
-export interface Ledger {
+export interface LogTracker {
   add(entries: readonly Entry[]): void;
   /** Returns the sorted hashes of all entries, for a check that does not rely on digests. */
   hashes(): string[];
@@ -62,7 +62,7 @@ export interface Ledger {
   ending(): string;
 }
 
-export interface LedgerInit {
+export interface LogTrackerInit {
   readonly rows: SharedArrayBuffer;
   readonly index: number;
   readonly self: string;
@@ -73,7 +73,7 @@ export interface LedgerInit {
 
 const TIME_OF_KIND: Partial<Record<Entry['kind'], Field>> = { hello: 'helloMs', lead: 'leadMs', roster: 'rosterMs', claim: 'claimMs' };
 
-export function createLedger({ rows, index, self, shards, nowMs, sizeOf }: LedgerInit): Ledger {
+export function createLogTracker({ rows, index, self, shards, nowMs, sizeOf }: LogTrackerInit): LogTracker {
   const numbers = new Float64Array(rows, index * FIELDS.length * Float64Array.BYTES_PER_ELEMENT, FIELDS.length);
   const column = new Map(FIELDS.map((field, at) => [field, at]));
   const read = (field: Field): number => numbers[column.get(field)!]!;

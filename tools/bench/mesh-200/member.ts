@@ -19,11 +19,11 @@ import type { RunFolder } from '../../../node/runtime/run-folder.ts';
 import { createRuntimeClock } from '../../../node/runtime/runtime-clock.ts';
 import { createEntryCodec } from '../../../node/wire/entry-codec.ts';
 import { createMessageCodec } from '../../../node/wire/message-codec.ts';
-import { isSignedOrder } from '../../../node/wire/order-codec.ts';
+import { isSignedCommand } from '../../../node/wire/order-codec.ts';
 import type { FromWorker, ToWorker } from '../../../node/worker/protocol.ts';
-import { createLedger, type Ledger } from './ledger.ts';
+import { createLogTracker, type LogTracker } from './ledger.ts';
 
-export interface SwarmFacts {
+export interface BenchSwarmConfig {
   readonly swarmId: string;
   readonly swarmKey: Uint8Array;
   readonly operatorKey: Uint8Array;
@@ -34,10 +34,10 @@ export interface SwarmFacts {
   readonly folder: string;
 }
 
-export interface Member {
+export interface BenchNode {
   readonly node: NodeProcess;
   readonly mesh: Mesh;
-  readonly ledger: Ledger;
+  readonly ledger: LogTracker;
 }
 
 /**
@@ -53,7 +53,7 @@ const TIMING: Omit<Timing, 'statusReportMs'> = {
 };
 
 /** A handshake takes ten round trips, each delayed by the work of all other nodes. With the normal timeouts it would be retried forever. */
-const PATIENT: Partial<MeshLimits> = { dialMsMax: 60_000, requestMsMax: 60_000 };
+const LONG_TIMEOUTS: Partial<MeshLimits> = { dialMsMax: 60_000, requestMsMax: 60_000 };
 
 /** Enough capacity for a few nodes to hold the whole plan, because placement is not being measured. */
 const CORES = 64;
@@ -61,7 +61,7 @@ const CORES = 64;
 const NO_LOG: RuntimeLog = { info: () => {}, warn: () => {}, error: () => {}, flush: () => {}, tail: () => [] };
 
 /** Node 0 is the seed: a witness that coordinates and claims no shards. */
-export async function startMember(swarm: SwarmFacts, index: number, seeds: readonly string[]): Promise<Member> {
+export async function startBenchNode(swarm: BenchSwarmConfig, index: number, seeds: readonly string[]): Promise<BenchNode> {
   const isSeed = index === 0;
   const self = identityFromSeed(randomBytes(32));
   const codec = createEntryCodec(swarm.swarmId);
@@ -74,7 +74,7 @@ export async function startMember(swarm: SwarmFacts, index: number, seeds: reado
     listen: ['/ip4/127.0.0.1/tcp/0'],
     seeds,
     relay: isSeed,
-    limits: PATIENT,
+    limits: LONG_TIMEOUTS,
     handlers: {
       gossip: (from, topic, bytes) => bound.handlers?.gossip(from, topic, bytes),
       message: (from, bytes) => bound.handlers?.message(from, bytes),
@@ -86,7 +86,7 @@ export async function startMember(swarm: SwarmFacts, index: number, seeds: reado
   });
   if (!mesh.ok) throw new Error(mesh.problems.map((problem) => problem.message).join('; '));
   const sizeOf = (entry: Parameters<typeof codec.encode>[0]): number => codec.encode(entry).byteLength;
-  const ledger = createLedger({ rows: swarm.rows, index, self: self.nodeId, shards: swarm.shards, nowMs: monotonicNowMs, sizeOf });
+  const ledger = createLogTracker({ rows: swarm.rows, index, self: self.nodeId, shards: swarm.shards, nowMs: monotonicNowMs, sizeOf });
   const config: NodeConfig = {
     self: self.nodeId,
     role: isSeed ? 'witness' : 'load',
@@ -103,7 +103,7 @@ export async function startMember(swarm: SwarmFacts, index: number, seeds: reado
     randomSeed: randomBytes(4).readUInt32LE(),
     incarnation: 1,
     seal: (draft) => codec.seal(draft, (hash) => self.sign(hash)),
-    verifyOrder: (order) => isSignedOrder(swarm.swarmId, order, (bytes, signature) => verifyByKey(swarm.operatorKey, bytes, signature)),
+    verifyCommand: (order) => isSignedCommand(swarm.swarmId, order, (bytes, signature) => verifyByKey(swarm.operatorKey, bytes, signature)),
   };
   const dataFolder = `${swarm.folder}/${index}`;
   mkdirSync(dataFolder, { recursive: true });
@@ -120,7 +120,7 @@ export async function startMember(swarm: SwarmFacts, index: number, seeds: reado
     verifyEntry: (entry) => codec.isSigned(entry, verifyByNode),
     dataFolder,
     runFolder: ledgerFolder(dataFolder, ledger),
-    spawnWorker: standInWorker,
+    spawnWorker: mockWorker,
     workerCount: isSeed ? 0 : 1,
     openFilesMax: Number.POSITIVE_INFINITY,
     readScenario,
@@ -136,7 +136,7 @@ function memoryStore(): RuntimeStore {
   const spool = new Map<NodeId, Map<number, WindowFrame>>();
   return {
     appendOwn: async () => {},
-    keep: async () => {},
+    appendReplicated: async () => {},
     async putWindows(node, windows) {
       const frames = spool.get(node) ?? new Map<number, WindowFrame>();
       spool.set(node, frames);
@@ -148,7 +148,7 @@ function memoryStore(): RuntimeStore {
   };
 }
 
-function ledgerFolder(path: string, ledger: Ledger): RunFolder {
+function ledgerFolder(path: string, ledger: LogTracker): RunFolder {
   const nothing = (): void => {};
   return {
     path,
@@ -160,7 +160,7 @@ function ledgerFolder(path: string, ledger: Ledger): RunFolder {
     clearWindows: nothing,
     writeSummary: nothing,
     writeFacts: nothing,
-    writePlays: nothing,
+    writeInjections: nothing,
     writeTimeline: nothing,
     writeHeat: nothing,
     flush: nothing,
@@ -169,20 +169,20 @@ function ledgerFolder(path: string, ledger: Ledger): RunFolder {
 }
 
 /** A mock worker that responds immediately to setup, provisioning, stop and teardown, and runs no load. */
-const standInWorker: SpawnWorker = (_index, handlers: WorkerHandlers) => {
-  const say = (message: FromWorker): void => void setImmediate(() => handlers.message(message));
+const mockWorker: SpawnWorker = (_index, handlers: WorkerHandlers) => {
+  const reply = (message: FromWorker): void => void setImmediate(() => handlers.message(message));
   return {
     pid: -1,
     kill: () => {},
     send(message: ToWorker) {
-      if (message.type === 'setup') say({ type: 'ready' });
-      if (message.type === 'stop') say({ type: 'stopped', ids: message.ids, finished: false });
+      if (message.type === 'setup') reply({ type: 'ready' });
+      if (message.type === 'stop') reply({ type: 'stopped', ids: message.ids, finished: false });
       if (message.type === 'provision') {
         const facts = message.meetings.map((meeting) => ({ meeting, values: { id: `room-${meeting}` } }));
-        say({ type: 'provisioned', id: message.id, facts });
+        reply({ type: 'provisioned', id: message.id, facts });
       }
       if (message.type === 'teardown') {
-        say({ type: 'torn-down', id: message.id, meetings: message.meetings.map(({ meeting }) => meeting), failures: 0 });
+        reply({ type: 'torn-down', id: message.id, meetings: message.meetings.map(({ meeting }) => meeting), failures: 0 });
       }
     },
   };

@@ -3,9 +3,9 @@
 // operator's signature.
 
 import type { Identity } from '../../../node/adapters/identity.ts';
-import { makeManifest, sign } from '../../../node/commands/parts/operator.ts';
+import { makeManifest, signOperatorCommand } from '../../../node/commands/parts/operator.ts';
 import { readScenario } from '../../../node/commands/parts/read-scenario.ts';
-import type { SignedOrder } from '../../../node/core/messages.ts';
+import type { SignedCommand } from '../../../node/core/messages.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
 import type { Plan } from '../../../node/plan/plan-types.ts';
 import { encodeBundle, hashOf } from '../../../node/runtime/bundle.ts';
@@ -28,13 +28,13 @@ groups:
 deadline: 20m
 `;
 
-export interface Order {
+export interface SignedRun {
   readonly plan: Plan;
   readonly bundle: Uint8Array;
-  readonly order: SignedOrder;
+  readonly order: SignedCommand;
 }
 
-export async function makeOrder(swarmId: string, operator: Identity): Promise<Order> {
+export async function makeSignedRun(swarmId: string, operator: Identity): Promise<SignedRun> {
   const read = await readScenario({ text: TEXT, file: FILE, folder: '.', variables: {} });
   if (!read.ok) throw new Error(read.problems.map((problem) => problem.message).join('; '));
   const { scenario } = read.value;
@@ -48,5 +48,5 @@ export async function makeOrder(swarmId: string, operator: Identity): Promise<Or
     onCoordinatorLoss: scenario.policies.onCoordinatorLoss,
     wallMsMax: scenario.deadlineMs,
   });
-  return { plan, bundle, order: sign(swarmId, operator, { order: 'manifest', manifest }) };
+  return { plan, bundle, order: signOperatorCommand(swarmId, operator, { order: 'manifest', manifest }) };
 }

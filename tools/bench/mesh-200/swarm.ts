@@ -10,10 +10,10 @@ import { Worker } from 'node:worker_threads';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { makeIdentity } from '../../../node/adapters/identity.ts';
 import type { MeshCounters } from '../../../node/adapters/mesh.ts';
-import { createRows, isOneLog, type Row, readRows } from './ledger.ts';
-import type { SwarmFacts } from './member.ts';
-import { makeOrder } from './scenario.ts';
-import type { Ask, Checked } from './thread.ts';
+import { createRows, hasConverged, type LogTrackerRow, readRows } from './ledger.ts';
+import type { BenchSwarmConfig } from './member.ts';
+import { makeSignedRun } from './scenario.ts';
+import type { NodeLogCheck, ThreadRequest } from './thread.ts';
 
 export interface SwarmRun {
   readonly nodes: number;
@@ -44,10 +44,10 @@ const POLL_MS = 10;
 
 interface Thread {
   readonly worker: Worker;
-  ask<T>(ask: Ask): Promise<T>;
+  ask<T>(ask: ThreadRequest): Promise<T>;
 }
 
-function startThread(swarm: SwarmFacts): Thread {
+function startThread(swarm: BenchSwarmConfig): Thread {
   const worker = new Worker(new URL('thread.ts', import.meta.url), { workerData: swarm });
   const waiting: { resolve: (answer: never) => void; reject: (error: Error) => void }[] = [];
   worker.on('message', ({ answer, error }: { answer?: never; error?: string }) => {
@@ -69,7 +69,7 @@ function startThread(swarm: SwarmFacts): Thread {
 }
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
-const latest = (rows: readonly Row[], field: keyof Row): number => Math.max(...rows.map((row) => row[field]));
+const latest = (rows: readonly LogTrackerRow[], field: keyof LogTrackerRow): number => Math.max(...rows.map((row) => row[field]));
 
 export async function runSwarm(init: SwarmRunInit): Promise<SwarmRun> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-mesh-'));
@@ -86,10 +86,10 @@ async function formAndWatch(init: SwarmRunInit, folder: string, threads: Thread[
   const { nodes } = init;
   const operator = makeIdentity();
   const swarmId = `s${randomBytes(6).toString('hex')}`;
-  const { plan, bundle, order } = await makeOrder(swarmId, operator);
+  const { plan, bundle, order } = await makeSignedRun(swarmId, operator);
   const shards = plan.shards.length;
   const rows = createRows(nodes);
-  const swarm: SwarmFacts = {
+  const swarm: BenchSwarmConfig = {
     swarmId,
     swarmKey: new Uint8Array(randomBytes(32)),
     operatorKey: operator.publicKey,
@@ -104,10 +104,10 @@ async function formAndWatch(init: SwarmRunInit, folder: string, threads: Thread[
   await seedThread.ask({ ask: 'order', bundle, order });
   const others = Array.from({ length: nodes - 1 }, (_, index) => index + 1);
   const startMs = monotonicNowMs();
-  const shareOf = (thread: number): number[] => others.filter((index) => index % threads.length === thread);
-  await Promise.all(threads.map((thread, at) => thread.ask({ ask: 'start', indexes: shareOf(at), seeds })));
+  const indexesOf = (thread: number): number[] => others.filter((index) => index % threads.length === thread);
+  await Promise.all(threads.map((thread, at) => thread.ask({ ask: 'start', indexes: indexesOf(at), seeds })));
   const cpuAtHello = process.cpuUsage();
-  const converged = await untilOneLog(rows, shards, startMs + init.limitMs);
+  const converged = await untilConverged(rows, shards, startMs + init.limitMs);
   const cpu = process.cpuUsage(cpuAtHello);
   const forming = await countersOf(threads, nodes);
   await checkAll(threads, shards);
@@ -128,11 +128,11 @@ async function formAndWatch(init: SwarmRunInit, folder: string, threads: Thread[
   };
 }
 
-async function untilOneLog(rows: SharedArrayBuffer, shards: number, limitMs: number): Promise<Row[]> {
+async function untilConverged(rows: SharedArrayBuffer, shards: number, limitMs: number): Promise<LogTrackerRow[]> {
   for (;;) {
     const now = readRows(rows);
     const isClaimed = now.reduce((sum, row) => sum + row.ownClaims, 0) >= shards && now.every((row) => row.claimsHeld >= shards);
-    if (isClaimed && isOneLog(now)) return now;
+    if (isClaimed && hasConverged(now)) return now;
     if (monotonicNowMs() > limitMs) throw new Error(`the logs did not converge in time: ${describeRows(now, shards)}`);
     await pause(POLL_MS);
   }
@@ -142,7 +142,7 @@ async function untilOneLog(rows: SharedArrayBuffer, shards: number, limitMs: num
 async function untilRunning(rows: SharedArrayBuffer, threads: readonly Thread[], limitMs: number): Promise<void> {
   for (;;) {
     const now = readRows(rows);
-    if (latest(now, 'runningMs') > 0 && isOneLog(now)) return;
+    if (latest(now, 'runningMs') > 0 && hasConverged(now)) return;
     if (latest(now, 'endedMs') > 0) {
       const endings = await Promise.all(threads.map((thread) => thread.ask<string>({ ask: 'ending' })));
       throw new Error(`the coordinator ended the run: ${endings.join('')}`);
@@ -152,7 +152,7 @@ async function untilRunning(rows: SharedArrayBuffer, threads: readonly Thread[],
   }
 }
 
-function describeRows(rows: readonly Row[], shards: number): string {
+function describeRows(rows: readonly LogTrackerRow[], shards: number): string {
   const counts = rows.map((row) => row.entries);
   const written = rows.reduce((sum, row) => sum + row.ownEntries, 0);
   const claims = rows.reduce((sum, row) => sum + row.ownClaims, 0);
@@ -160,7 +160,7 @@ function describeRows(rows: readonly Row[], shards: number): string {
   return `${hellos} hellos, ${written} entries written, ${Math.min(...counts)} to ${Math.max(...counts)} held, ${claims} of ${shards} shards claimed`;
 }
 
-function timesOf(rows: readonly Row[]): Pick<SwarmRun, 'convergedMs' | 'milestones'> {
+function timesOf(rows: readonly LogTrackerRow[]): Pick<SwarmRun, 'convergedMs' | 'milestones'> {
   const helloMs = latest(rows, 'helloMs');
   return {
     convergedMs: latest(rows, 'lastEntryMs') - helloMs,
@@ -175,9 +175,9 @@ function timesOf(rows: readonly Row[]): Pick<SwarmRun, 'convergedMs' | 'mileston
 }
 
 async function countersOf(threads: readonly Thread[], nodes: number): Promise<{ atMs: number; counters: MeshCounters[] }> {
-  const shares = await Promise.all(threads.map((thread) => thread.ask<[number, MeshCounters][]>({ ask: 'counters' })));
+  const perThread = await Promise.all(threads.map((thread) => thread.ask<[number, MeshCounters][]>({ ask: 'counters' })));
   const counters: MeshCounters[] = [];
-  for (const [index, each] of shares.flat()) counters[index] = each;
+  for (const [index, each] of perThread.flat()) counters[index] = each;
   if (counters.length !== nodes) throw new Error(`only ${counters.length} of ${nodes} nodes responded`);
   return { atMs: monotonicNowMs(), counters };
 }
@@ -190,7 +190,7 @@ function perSecond(before: MeshCounters, after: MeshCounters, elapsedMs: number)
 
 /** Compares the full sets rather than their digests: every node must have the same log, with each shard claimed once. */
 async function checkAll(threads: readonly Thread[], shards: number): Promise<void> {
-  const checked = (await Promise.all(threads.map((thread) => thread.ask<Checked[]>({ ask: 'verify' })))).flat();
+  const checked = (await Promise.all(threads.map((thread) => thread.ask<NodeLogCheck[]>({ ask: 'verify' })))).flat();
   const logs = new Set(checked.map(({ logHash }) => logHash));
   const bad = checked.filter(({ claims, claimsTwice }) => claims !== shards || claimsTwice > 0);
   if (logs.size !== 1 || bad.length > 0)

@@ -4,18 +4,18 @@
 import { createHash } from 'node:crypto';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { MeshCounters } from '../../../node/adapters/mesh.ts';
-import type { SignedOrder } from '../../../node/core/messages.ts';
-import { type Member, type SwarmFacts, startMember } from './member.ts';
+import type { SignedCommand } from '../../../node/core/messages.ts';
+import { type BenchNode, type BenchSwarmConfig, startBenchNode } from './member.ts';
 
-export type Ask =
+export type ThreadRequest =
   | { readonly ask: 'start'; readonly indexes: readonly number[]; readonly seeds: readonly string[] }
-  | { readonly ask: 'order'; readonly bundle: Uint8Array; readonly order: SignedOrder }
+  | { readonly ask: 'order'; readonly bundle: Uint8Array; readonly order: SignedCommand }
   | { readonly ask: 'counters' }
   | { readonly ask: 'verify' }
   | { readonly ask: 'ending' }
   | { readonly ask: 'stop' };
 
-export interface Checked {
+export interface NodeLogCheck {
   readonly index: number;
   /** SHA-256 of the sorted hashes of all entries that the node has. */
   readonly logHash: string;
@@ -31,28 +31,28 @@ const JOINING_MAX = 8;
 const JOIN_MS_MAX = 60_000;
 const POLL_MS = 20;
 
-export class Share {
-  readonly #swarm: SwarmFacts;
-  readonly #members = new Map<number, Member>();
+export class NodeHost {
+  readonly #swarm: BenchSwarmConfig;
+  readonly #members = new Map<number, BenchNode>();
 
-  constructor(swarm: SwarmFacts) {
+  constructor(swarm: BenchSwarmConfig) {
     this.#swarm = swarm;
   }
 
-  async answer(ask: Ask): Promise<unknown> {
+  async handle(ask: ThreadRequest): Promise<unknown> {
     switch (ask.ask) {
       case 'start':
         return this.#start([...ask.indexes], ask.seeds);
       case 'order': {
         const seed = this.#members.get(0);
         seed?.node.putBundle(ask.bundle);
-        seed?.node.order(ask.order);
+        seed?.node.submitCommand(ask.order);
         return null;
       }
       case 'counters':
         return [...this.#members].map(([index, { mesh }]) => [index, mesh.counters()] satisfies [number, MeshCounters]);
       case 'verify':
-        return [...this.#members].map(([index, { ledger }]): Checked => {
+        return [...this.#members].map(([index, { ledger }]): NodeLogCheck => {
           const claims = ledger.claims();
           const logHash = createHash('sha256').update(ledger.hashes().join()).digest('hex');
           return { index, logHash, claims: claims.length, claimsTwice: claims.length - new Set(claims).size };
@@ -70,7 +70,7 @@ export class Share {
     const [first] = indexes;
     const startNext = async (): Promise<void> => {
       for (let index = indexes.shift(); index !== undefined; index = indexes.shift()) {
-        const member = await startMember(this.#swarm, index, seeds);
+        const member = await startBenchNode(this.#swarm, index, seeds);
         this.#members.set(index, member);
         for (let waitedMs = 0; seeds.length > 0 && member.mesh.peers().length === 0 && waitedMs < JOIN_MS_MAX; waitedMs += POLL_MS) {
           await new Promise((resolve) => setTimeout(resolve, POLL_MS));
@@ -84,9 +84,9 @@ export class Share {
 
 if (parentPort !== null && workerData !== null) {
   const port = parentPort;
-  const share = new Share(workerData as SwarmFacts);
-  port.on('message', (ask: Ask) => {
-    share.answer(ask).then(
+  const host = new NodeHost(workerData as BenchSwarmConfig);
+  port.on('message', (ask: ThreadRequest) => {
+    host.handle(ask).then(
       (answer) => port.postMessage({ answer }),
       (error) => port.postMessage({ error: String(error?.stack ?? error) }),
     );

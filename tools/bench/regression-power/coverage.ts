@@ -2,20 +2,20 @@
 // target, whose per-second values drift by 5% as an AR(1) process.
 
 import { createRng } from '../../../node/base/rng.ts';
-import { exactly } from '../../../node/report/compare-chance.ts';
-import { type BlockFigure, confidenceOf, intervalOf } from '../../../node/report/compare-interval.ts';
-import { BLOCKS } from '../../../node/report/compare-profile.ts';
+import { exactEstimate } from '../../../node/report/compare-chance.ts';
+import { type BlockEstimate, confidenceIntervalOf, confidenceOf } from '../../../node/report/compare-interval.ts';
+import { PROFILE_BLOCKS } from '../../../node/report/compare-profile.ts';
 import { mean } from '../../../node/report/numbers.ts';
 import { noiseOf } from '../kit/planted-steps.ts';
 
 /** Burn-in that is discarded, so that a run starts in the stationary distribution. */
 const LEAD_S = 200;
 
-function meanOf(values: readonly number[]): BlockFigure {
+function meanOf(values: readonly number[]): BlockEstimate {
   const value = mean(values);
-  const length = values.length / BLOCKS;
-  const blocks = Array.from({ length: BLOCKS }, (_, block) => mean(values.slice(block * length, (block + 1) * length)));
-  return { ...exactly(value), pulls: blocks.map((level) => (level - value) / BLOCKS) };
+  const length = values.length / PROFILE_BLOCKS;
+  const blocks = Array.from({ length: PROFILE_BLOCKS }, (_, block) => mean(values.slice(block * length, (block + 1) * length)));
+  return { ...exactEstimate(value), pulls: blocks.map((level) => (level - value) / PROFILE_BLOCKS) };
 }
 
 /**
@@ -24,8 +24,8 @@ function meanOf(values: readonly number[]): BlockFigure {
  */
 export function coverageOf(pairs: number, seconds: number, correlation: number): number {
   const rng = createRng(1);
-  const rule = { ...confidenceOf(0.05, seconds * 1000), isShare: false, isGate: false };
-  const run = (): BlockFigure => meanOf(noiseOf(rng, LEAD_S + seconds, 0.05, correlation).slice(LEAD_S));
-  const intervals = Array.from({ length: pairs }, () => intervalOf(run(), run(), rule));
+  const rule = { ...confidenceOf(0.05, seconds * 1000), isRate: false, isGate: false };
+  const run = (): BlockEstimate => meanOf(noiseOf(rng, LEAD_S + seconds, 0.05, correlation).slice(LEAD_S));
+  const intervals = Array.from({ length: pairs }, () => confidenceIntervalOf(run(), run(), rule));
   return intervals.filter(({ low, high }) => low <= 0 && high >= 0).length / pairs;
 }

@@ -4,10 +4,10 @@
 // second.
 
 import { createRng } from '../../../node/base/rng.ts';
-import { absorb, createAggregate } from '../../../node/report/aggregate.ts';
+import { addWindowToAggregate, createAggregate } from '../../../node/report/aggregate.ts';
 import { createProfiler } from '../../../node/report/compare-profile.ts';
 import type { ComparedRun } from '../../../node/report/compare-runs.ts';
-import { createHistogram, encode, extremesOf, record } from '../../../node/report/histogram.ts';
+import { createHistogram, encodeHistogram, extremesOf, recordInHistogram } from '../../../node/report/histogram.ts';
 import type { Series, TypeMetrics } from '../../../node/report/stats-types.ts';
 import { summarize } from '../../../node/report/summary.ts';
 import type { SummaryFacts } from '../../../node/report/summary-facts.ts';
@@ -24,10 +24,10 @@ export const TYPES: readonly TypeMetrics[] = [
 
 const MEDIANS_MS = { list: 40, buy: 120 };
 const RATE_PER_S = 100;
-const MEMORY = 0.8;
+const AUTOCORRELATION = 0.8;
 export const HEALTH = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
 
-export interface MadeRunInit {
+export interface SyntheticRunInit {
   readonly seed: number;
   readonly seconds: number;
   /** Factor by which `buy` is slower in this second. */
@@ -42,7 +42,7 @@ export interface MadeRunInit {
   readonly queueAt?: (second: number) => number;
 }
 
-const factsOf = ({ seed, seconds }: MadeRunInit): SummaryFacts => ({
+const factsOf = ({ seed, seconds }: SyntheticRunInit): SummaryFacts => ({
   runId: String(seed),
   scenario: 'shop',
   version: '',
@@ -71,26 +71,30 @@ const factsOf = ({ seed, seconds }: MadeRunInit): SummaryFacts => ({
   files: [],
 });
 
-export function madeRun(init: MadeRunInit): ComparedRun {
+export function syntheticRun(init: SyntheticRunInit): ComparedRun {
   const { seed, seconds, slowerAt = () => 1, wander = 0.02 } = init;
   const rng = createRng(seed);
   const normal = (): number => Math.sqrt(-2 * Math.log(1 - rng.float())) * Math.cos(2 * Math.PI * rng.float());
   const aggregate = createAggregate({ isWinner: () => true });
   const profiler = createProfiler(TYPES);
-  let mood = normal();
+  let drift = normal();
   for (let second = 0; second < seconds; second++) {
-    mood = MEMORY * mood + Math.sqrt(1 - MEMORY ** 2) * normal();
+    drift = AUTOCORRELATION * drift + Math.sqrt(1 - AUTOCORRELATION ** 2) * normal();
     const load = Math.min(1, (5 * (second + 1)) / seconds);
     const series = Object.entries(MEDIANS_MS).flatMap(([name, medianMs]): Series[] => {
-      const nowMs = medianMs * (1 + load / 2) * Math.exp(wander * mood) * (name === 'buy' ? slowerAt(second) : 1);
+      const nowMs = medianMs * (1 + load / 2) * Math.exp(wander * drift) * (name === 'buy' ? slowerAt(second) : 1);
       const histogram = createHistogram();
       let failed = 0;
       while (histogram.count < RATE_PER_S * load) {
-        record(histogram, nowMs * Math.exp(0.3 * normal()));
+        recordInHistogram(histogram, nowMs * Math.exp(0.3 * normal()));
         if (rng.below(500) === 0 || (name === 'buy' && init.isDownAt?.(second))) failed += 1;
       }
       return [
-        { metric: 'http_req_duration', tags: { name }, data: { kind: 'trend', histogram: encode(histogram), ...extremesOf(histogram) } },
+        {
+          metric: 'http_req_duration',
+          tags: { name },
+          data: { kind: 'trend', histogram: encodeHistogram(histogram), ...extremesOf(histogram) },
+        },
         { metric: 'http_req_failed', tags: { name }, data: { kind: 'rate', pass: failed, total: histogram.count } },
       ];
     });
@@ -99,7 +103,7 @@ export function madeRun(init: MadeRunInit): ComparedRun {
     series.push(...(init.seriesAt?.(second) ?? []));
     const health = { ...HEALTH, latenessMsP99: init.latenessMs ?? 0 };
     const window = { number: second + 1, startMs: second * 1000, durationMs: 1000, series, errors: [], health, load: [] };
-    absorb(aggregate, 'node', window);
+    addWindowToAggregate(aggregate, 'node', window);
     profiler.add(window);
   }
   const summary = summarize(aggregate, factsOf(init));

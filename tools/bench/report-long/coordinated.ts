@@ -7,28 +7,28 @@ import { Collector } from '../../../node/runtime/collector.ts';
 import type { RuntimeClock, RuntimeLog } from '../../../node/runtime/components.ts';
 import type { LoadedRun } from '../../../node/runtime/load-run.ts';
 import { openRunFolder } from '../../../node/runtime/run-folder.ts';
-import { createAgenda } from '../../sim/agenda.ts';
+import { createEventQueue } from '../../sim/agenda.ts';
 import { scenarioOf } from '../../sim/final-report.ts';
-import { createDrawer, METRICS } from './drawn.ts';
+import { createWindowGenerator, RANDOM_METRICS } from './drawn.ts';
 import type { SimulatedRun } from './simulated.ts';
 
-export const tell = (line: string): void => void process.stdout.write(`${line}\n`);
+export const printLine = (line: string): void => void process.stdout.write(`${line}\n`);
 const nothing = (): void => {};
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-const logged: RuntimeLog['info'] = (fields, message) => tell(`  coordinator: ${message} ${JSON.stringify(fields)}`);
+const logged: RuntimeLog['info'] = (fields, message) => printLine(`  coordinator: ${message} ${JSON.stringify(fields)}`);
 const log: RuntimeLog = { info: nothing, warn: logged, error: logged, flush: nothing, tail: () => [] };
 
 /** Uses CPU time, so that other work on the machine does not count. */
-function workedMs(): number {
+function cpuTimeMs(): number {
   const { user, system } = process.threadCpuUsage();
   return (user + system) / 1000;
 }
 
 function createLeapingClock(): RuntimeClock & { leapTo(atMs: number): void } {
-  const agenda = createAgenda();
-  let leaptMs = workedMs();
+  const agenda = createEventQueue();
+  let leaptMs = cpuTimeMs();
   return {
-    nowMs: () => agenda.nowMs + workedMs() - leaptMs,
+    nowMs: () => agenda.nowMs + cpuTimeMs() - leaptMs,
     wallMs: () => Date.UTC(2026, 0) + agenda.nowMs,
     after(ms, callback) {
       let due = callback;
@@ -39,7 +39,7 @@ function createLeapingClock(): RuntimeClock & { leapTo(atMs: number): void } {
     },
     turn,
     leapTo(atMs) {
-      do leaptMs = workedMs();
+      do leaptMs = cpuTimeMs();
       while (agenda.runNext(atMs));
     },
   };
@@ -48,7 +48,7 @@ function createLeapingClock(): RuntimeClock & { leapTo(atMs: number): void } {
 /** `beforeVerdict` sees the folder as it would be if the coordinator died at that point. */
 export async function coordinate(folder: string, simulated: SimulatedRun, beforeVerdict = nothing): Promise<void> {
   const { state, plan, manifest, lostAtMs, windows, end } = simulated;
-  const types = [{ type: 'http', metrics: METRICS }];
+  const types = [{ type: 'http', metrics: RANDOM_METRICS }];
   const run = { manifest, plan, scenario: scenarioOf(plan), bundle: { tags: {}, variables: {} }, types } as unknown as LoadedRun;
   const clock = createLeapingClock();
   const runFolder = openRunFolder(folder);
@@ -68,35 +68,35 @@ export async function coordinate(folder: string, simulated: SimulatedRun, before
     renderSummary: () => '',
     onAbortWanted: nothing,
   });
-  const draw = createDrawer(windows[0]!.window);
+  const draw = createWindowGenerator(windows[0]!.window);
   collector.start();
   let [count, sumMs, stallMs] = [0, 0, 0];
   for (const { window, nodes } of windows) {
     const payloads = nodes.map(draw(window));
-    const beganMs = workedMs();
+    const beganMs = cpuTimeMs();
     clock.leapTo(window.startMs + window.durationMs);
     collector.add(nodes.map((node, index) => [{ node, frame: { number: window.number, payload: payloads[index]! } }]));
     await turn();
-    const tookMs = workedMs() - beganMs;
+    const tookMs = cpuTimeMs() - beganMs;
     count += nodes.length;
     sumMs += tookMs;
     stallMs = Math.max(stallMs, tookMs);
   }
-  tell(`  coordinator: ${count} windows, ${Math.round((1000 * sumMs) / count)} us each; its longest stall ${Math.round(stallMs)} ms`);
+  printLine(`  coordinator: ${count} windows, ${Math.round((1000 * sumMs) / count)} us each; its longest stall ${Math.round(stallMs)} ms`);
   runFolder.flush();
   beforeVerdict();
   await collector.stop();
-  let isJudged = false;
-  const judged = collector.judge({ ...end, notes: [], lostAtMs }).finally(() => {
-    isJudged = true;
+  let isEvaluated = false;
+  const evaluation = collector.evaluateRun({ ...end, notes: [], lostAtMs }).finally(() => {
+    isEvaluated = true;
   });
-  for (stallMs = 0; !isJudged; ) {
-    const beganMs = workedMs();
+  for (stallMs = 0; !isEvaluated; ) {
+    const beganMs = cpuTimeMs();
     clock.leapTo(Number.POSITIVE_INFINITY);
     await turn();
-    stallMs = Math.max(stallMs, workedMs() - beganMs);
+    stallMs = Math.max(stallMs, cpuTimeMs() - beganMs);
   }
-  await judged;
-  tell(`  coordinator: longest stall during evaluation ${Math.round(stallMs)} ms`);
+  await evaluation;
+  printLine(`  coordinator: longest stall during evaluation ${Math.round(stallMs)} ms`);
   runFolder.close();
 }

@@ -21,7 +21,7 @@ const group = groupName(0);
 const declared = (kind: MetricKind, unit: MetricUnit, length: number): MetricDeclaration[] =>
   Array.from({ length }, (_, index) => ({ name: `${kind}_${index}`, kind, unit, help: 'drawn' }));
 
-export const METRICS = [
+export const RANDOM_METRICS = [
   ...declared('trend', 'ms', 10),
   ...declared('counter', 'count', 20),
   ...declared('rate', 'percent', 5),
@@ -32,7 +32,7 @@ function drawSeries(rng: Rng): Series[] {
   const statistics = createStatistics();
   const recorder = statistics.tagged({ group });
   const normal = (): number => Math.sqrt(-2 * Math.log(1 - rng.float())) * Math.cos(2 * Math.PI * rng.float());
-  for (const { name, kind } of METRICS) {
+  for (const { name, kind } of RANDOM_METRICS) {
     if (kind === 'counter') recorder.counter(name).add(1 + rng.below(100));
     else if (kind === 'rate') recorder.rate(name).add(rng.float() < 0.99, SAMPLES);
     else if (kind === 'gauge') recorder.gauge(name).set(1 + rng.below(100));
@@ -51,7 +51,7 @@ function drawSeries(rng: Rng): Series[] {
 }
 
 /** For a simulated window, returns a function that generates its payload, with different series on each call. */
-export function createDrawer(any: Window): (window: Window) => () => Uint8Array {
+export function createWindowGenerator(any: Window): (window: Window) => () => Uint8Array {
   const rng = createRng(1);
   const pool = Array.from({ length: POOL }, () =>
     encode(decode<unknown[]>(encodeWindow({ ...any, series: drawSeries(rng) }))[SERIES_FIELD]),

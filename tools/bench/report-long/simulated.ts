@@ -8,37 +8,37 @@ import type { NodeId } from '../../../node/core/messages.ts';
 import type { NodeState } from '../../../node/core/state.ts';
 import type { Shard } from '../../../node/plan/plan-types.ts';
 import type { Window } from '../../../node/report/stats-types.ts';
-import type { JudgeInput } from '../../../node/runtime/collector.ts';
+import type { EvaluationInput } from '../../../node/runtime/collector.ts';
 import { countedNumbers } from '../../sim/disk.ts';
 import { drawPlainSpec } from '../../sim/draw.ts';
 import { loadWindows } from '../../sim/load-windows.ts';
 import { runSeed } from '../../sim/run-seed.ts';
 import type { NodeSpec, SimSpec } from '../../sim/spec.ts';
-import type { SimNode, World } from '../../sim/world.ts';
+import type { SimNode, SimWorld } from '../../sim/world.ts';
 
-export const PLAYED_NODES = 7;
-const SHARDS = 4 * PLAYED_NODES;
+export const SIMULATED_NODES = 7;
+const SHARDS = 4 * SIMULATED_NODES;
 const SHARD_ENDPOINTS = 25;
 const REGIONS = ['eu-west', 'us-east', 'us-west', 'ap-south'];
 
 export interface SimulatedRun extends Pick<SimSpec, 'plan' | 'manifest'> {
   /** The coordinator's state when it evaluated the run. */
   readonly state: NodeState;
-  readonly end: JudgeInput;
+  readonly end: EvaluationInput;
   readonly lostAtMs: ReadonlyMap<NodeId, number>;
   /** Windows in time order, without series, each with the nodes that send it. */
   readonly windows: readonly { readonly window: Window; readonly nodes: readonly NodeId[] }[];
 }
 
 function nodeSpec(index: number): NodeSpec {
-  const isSeed = index === PLAYED_NODES;
+  const isSeed = index === SIMULATED_NODES;
   return {
     index,
     id: isSeed ? 'seed' : `n${index}`,
     role: isSeed ? 'witness' : 'load',
     voter: isSeed,
     bornMs: isSeed ? 0 : 130 * (index + 1),
-    clock: { offsetMs: 0, rate: 1 + (index - PLAYED_NODES) * 1e-5 },
+    clock: { offsetMs: 0, rate: 1 + (index - SIMULATED_NODES) * 1e-5 },
     capabilities: { types: ['http'], cores: 2, memoryMb: 4096, capacityMillicores: isSeed ? 0 : 2000, labels: {} },
   };
 }
@@ -70,13 +70,13 @@ function specOf(durationMs: number): SimSpec {
   return {
     ...drawn,
     isLedBySeed: true,
-    nodes: Array.from({ length: PLAYED_NODES + 1 }, (_, index) => nodeSpec(index)),
-    expectNodes: PLAYED_NODES,
+    nodes: Array.from({ length: SIMULATED_NODES + 1 }, (_, index) => nodeSpec(index)),
+    expectNodes: SIMULATED_NODES,
     expectWitnesses: 1,
     plan: { ...drawn.plan, shards, meetingCount: 0, endpointCount, activeMax: endpointCount, durationMs },
     manifest: { ...drawn.manifest, onNodeLoss: { kind: 'reassign' }, wallMsMax: durationMs + 300_000, setupMsMax: 60_000 },
     network: { ...drawn.network, loss: 0 },
-    misfortune: { provisionFails: 0, prepareFails: 0, loadPlanFails: 0, teardownFails: 0 },
+    failureRates: { provisionFails: 0, prepareFails: 0, loadPlanFails: 0, teardownFails: 0 },
     faults: [{ kind: 'crash-for-good', atMs: lossMs, durationMs: 0, target: 3, amount: 0 }],
     healMs: lossMs + 1000,
     isFaultFree: false,
@@ -84,27 +84,27 @@ function specOf(durationMs: number): SimSpec {
   };
 }
 
-function play(spec: SimSpec): { world: World; judge: SimNode; state: NodeState; end: JudgeInput } {
-  let judged: ReturnType<typeof play> | undefined;
+function runSimulation(spec: SimSpec): { world: SimWorld; judge: SimNode; state: NodeState; end: EvaluationInput } {
+  let evaluated: ReturnType<typeof runSimulation> | undefined;
   const { failure } = runSeed(spec.seed, {
     spec,
     sabotage: {
       // Only observes the effects.
       effects(effects, _event, judge, world) {
         const end = effects.start.find((start) => start.what === 'judge');
-        if (end !== undefined) judged = { world, judge, state: judge.state!, end };
+        if (end !== undefined) evaluated = { world, judge, state: judge.state!, end };
         return effects;
       },
     },
   });
-  if (failure !== null || judged?.end.reason !== 'completed')
-    throw new Error(`the simulated run failed: ${(failure ?? judged?.end)?.message}`);
-  return judged;
+  if (failure !== null || evaluated?.end.reason !== 'completed')
+    throw new Error(`the simulated run failed: ${(failure ?? evaluated?.end)?.message}`);
+  return evaluated;
 }
 
 export function simulate(copies: number, seconds: number): SimulatedRun {
   const spec = specOf(seconds * 1000);
-  const { world, judge, state, end } = play(spec);
+  const { world, judge, state, end } = runSimulation(spec);
   // The same length as real node IDs.
   const idOf = (name: string): NodeId => createHash('sha256').update(name).digest('hex').slice(0, 52);
   const copiesOf = (node: NodeId): NodeId[] =>

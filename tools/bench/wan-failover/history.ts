@@ -12,9 +12,9 @@ import type { ErrorCount, Window } from '../../../node/report/stats-types.ts';
 import { decodeWindow, encodeWindow } from '../../../node/report/window-codec.ts';
 import { readWindows } from '../../../node/runtime/run-folder.ts';
 import { createEntryCodec } from '../../../node/wire/entry-codec.ts';
-import { CHECKED_METRIC, record } from '../ingest-1000/recording.ts';
+import { CHECKED_METRIC, recordWindows } from '../ingest-1000/recording.ts';
 import { startRecordingTarget } from '../kit/recording-target.ts';
-import type { SwarmKit } from '../kit/swarm-kit.ts';
+import type { SwarmHarness } from '../kit/swarm-kit.ts';
 import { scenarioOf } from './swarm.ts';
 
 export interface History {
@@ -37,7 +37,7 @@ function valueOrThrow<T>(result: Result<T>): T {
   return result.value;
 }
 
-async function recordSmallWindow(kit: SwarmKit): Promise<Uint8Array> {
+async function recordSmallWindow(kit: SwarmHarness): Promise<Uint8Array> {
   const target = await startRecordingTarget();
   const runs = join(kit.folder, 'sample');
   const scenario = scenarioOf(target.url, 4, 3, 'history');
@@ -51,13 +51,14 @@ async function recordSmallWindow(kit: SwarmKit): Promise<Uint8Array> {
   return largest.frame.payload;
 }
 
-async function recordWindow(kit: SwarmKit, size: WindowSize): Promise<Window> {
-  const payload = size === 'small' ? await recordSmallWindow(kit) : (await record(kit, CALLS_SECONDS)).replay(0, 1, 0, []).frame.payload;
+async function recordWindow(kit: SwarmHarness, size: WindowSize): Promise<Window> {
+  const payload =
+    size === 'small' ? await recordSmallWindow(kit) : (await recordWindows(kit, CALLS_SECONDS)).replay(0, 1, 0, []).frame.payload;
   const window = valueOrThrow(decodeWindow(payload));
   return { ...window, durationMs: 1000, errors: [MARKER], load: [], health: { ...window.health, tainted: [] } };
 }
 
-export async function makeHistory(kit: SwarmKit, loadNodes: number, windowsPerNode: number, size: WindowSize): Promise<History> {
+export async function makeHistory(kit: SwarmHarness, loadNodes: number, windowsPerNode: number, size: WindowSize): Promise<History> {
   const window = await recordWindow(kit, size);
   const firstMs = monotonicNowMs() - windowsPerNode * window.durationMs;
   const frames = Array.from({ length: windowsPerNode }, (_, index) => ({

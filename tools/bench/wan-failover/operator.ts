@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
 import { EXIT } from '../../../node/base/errors.ts';
 import { composeSeed } from '../../../node/commands/parts/compose-seed.ts';
-import { conductRun } from '../../../node/commands/parts/conduct-run.ts';
+import { driveRun } from '../../../node/commands/parts/conduct-run.ts';
 import { openNodeConsole } from '../../../node/commands/parts/node-console.ts';
 import { makeSwarm } from '../../../node/commands/parts/operator.ts';
 import { prepareRun } from '../../../node/commands/parts/prepare-run.ts';
@@ -42,4 +42,4 @@ const seed = await composeSeed({
 });
 if (!prepared.ok || !seed.ok) throw new Error(JSON.stringify([prepared, seed].filter(({ ok }) => !ok)));
 out(seed.value.ticket);
-process.exitCode = EXIT[await conductRun({ seed: seed.value, prepared: prepared.value, folder, flags, made: null }, openNodeConsole)];
+process.exitCode = EXIT[await driveRun({ seed: seed.value, prepared: prepared.value, folder, flags, managed: null }, openNodeConsole)];

@@ -79,7 +79,7 @@ async function untilHistoryIsDelivered(swarm: WanSwarm, { folders, windowsPerNod
   let [beforeBytes, quietSeconds] = [0, 0];
   const isDelivered = async (): Promise<true | null> => {
     await sleep(1000);
-    const { forwardedBytes } = await swarm.wan.ask({ type: 'state' });
+    const { forwardedBytes } = await swarm.wan.send({ type: 'state' });
     quietSeconds = forwardedBytes - beforeBytes < QUIET_BYTES_PER_S ? quietSeconds + 1 : 0;
     beforeBytes = forwardedBytes;
     return (quietSeconds >= QUIET_SECONDS && (await Promise.all(swarm.voters.map(hasHistory))).every(Boolean)) || null;
@@ -90,7 +90,7 @@ async function untilHistoryIsDelivered(swarm: WanSwarm, { folders, windowsPerNod
 /** Simulates a laptop that sleeps and wakes up in another network. */
 async function sendOperatorAway(swarm: WanSwarm, record: RecordMs): Promise<void> {
   const { operator, wan, members, loadNodes } = swarm;
-  await wan.ask({ type: 'move', host: operator.host, publicAddress: publicAddressOf(members.length) });
+  await wan.send({ type: 'move', host: operator.host, publicAddress: publicAddressOf(members.length) });
   await Promise.all([swarm.disconnect(operator, AWAY_MS), swarm.pause(operator, AWAY_MS)]);
   record('operator back in the swarm after waking', await timeOf(swarm.coordinator([operator, ...loadNodes], WAIT_MS_MAX)));
 }
@@ -109,7 +109,7 @@ async function stallCoordinators(swarm: WanSwarm, record: RecordMs): Promise<voi
 export async function runWithTerminate(swarm: WanSwarm, record: RecordMs, history: History, hasStalls: boolean): Promise<void> {
   await swarm.start();
   record('history delivered to every voter', await timeOf(untilHistoryIsDelivered(swarm, history)));
-  await swarm.wan.ask(IMPAIRMENT);
+  await swarm.wan.send(IMPAIRMENT);
   if (hasStalls) await Promise.all([sendOperatorAway(swarm, record), stallCoordinators(swarm, record)]);
   const killed = await swarm.coordinator(swarm.members, WAIT_MS_MAX);
   await expectLoad(swarm, record, 'stalls');
@@ -131,7 +131,7 @@ export async function runWithTerminate(swarm: WanSwarm, record: RecordMs, histor
 
 /** The swarm forms on the impaired network, loses its coordinator, and passes. */
 export async function runWithReelect(swarm: WanSwarm, record: RecordMs): Promise<void> {
-  await swarm.wan.ask(IMPAIRMENT);
+  await swarm.wan.send(IMPAIRMENT);
   record('from the first process to the load', await timeOf(swarm.start(REELECT_HOLD_S)));
   const killed = await swarm.coordinator(swarm.members, WAIT_MS_MAX);
   await swarm.destroy(killed);

@@ -9,12 +9,12 @@ import { makeIdentity, saveIdentity } from '../../../node/adapters/identity.ts';
 import type { Summary } from '../../../node/report/summary-types.ts';
 import type { StatusView } from '../../../node/runtime/node-status.ts';
 import { RUN_FILES } from '../../../node/runtime/run-folder.ts';
-import { kill, type Started, type SwarmKit, sleep, statusOf, ticketOf, until } from '../kit/swarm-kit.ts';
+import { type HarnessProcess, kill, type SwarmHarness, sleep, statusOf, ticketOf, until } from '../kit/swarm-kit.ts';
 import type { OperatorInit } from './operator.ts';
 import { openWan, publicAddressOf, type Wan } from './wan.ts';
 
 export interface SwarmInit {
-  readonly kit: SwarmKit;
+  readonly kit: SwarmHarness;
   /** A unique number, which names the folder and seeds the packet loss. */
   readonly number: number;
   readonly voters: number;
@@ -27,7 +27,7 @@ export interface SwarmInit {
 export interface Member {
   readonly host: number;
   readonly folder: string;
-  readonly process: Started;
+  readonly process: HarnessProcess;
 }
 
 const MESH_PORT = 4001;
@@ -107,8 +107,8 @@ export class WanSwarm {
     const operator: OperatorInit = { folder: this.#folderOf(0), scenarioPath, committee, loadNodes, policy };
     mkdirSync(operator.folder);
     const ticket = await ticketOf(this.#spawn([JSON.stringify(operator)], { entry: OPERATOR_ENTRY }));
-    const joinWith = (...words: string[]): Started =>
-      this.#spawn(['join', '--data', this.#folderOf(this.members.length), ...words], { ticket });
+    const joinWith = (...args: string[]): HarnessProcess =>
+      this.#spawn(['join', '--data', this.#folderOf(this.members.length), ...args], { ticket });
     for (let host = 1; host <= voters; host++) joinWith('--as-seed', '--listen', listenOf(host));
     for (let index = 0; index < loadNodes; index++) {
       const history = historyFolders[index];
@@ -116,26 +116,26 @@ export class WanSwarm {
       joinWith('--behind-nat', '--workers', '1', '--cores', '1');
     }
     const isLoaded = async (): Promise<true | null> =>
-      Object.keys((await this.wan.ask({ type: 'state' })).clients).length >= loadNodes || null;
+      Object.keys((await this.wan.send({ type: 'state' })).clients).length >= loadNodes || null;
     await this.until('every load node sends requests', isLoaded, FORM_MS_MAX, this.members);
   }
 
   /** Throws on timeout, or when one of `needed` has exited. */
-  until<T>(what: string, look: () => Promise<T | null> | T | null, limitMs: number, needed: readonly Member[] = []): Promise<T> {
+  until<T>(what: string, poll: () => Promise<T | null> | T | null, limitMs: number, needed: readonly Member[] = []): Promise<T> {
     const processes = needed.map(({ process }) => process);
-    return until(what, look, processes, limitMs, POLL_MS);
+    return until(what, poll, processes, limitMs, POLL_MS);
   }
 
   /** Waits until all of `among` agree on the coordinator, and returns it. */
   coordinator(among: readonly Member[], limitMs: number): Promise<Member> {
-    const look = async (): Promise<Member | null> => {
+    const poll = async (): Promise<Member | null> => {
       const views = await Promise.all(among.map(({ folder }) => statusOf(folder)));
       const agrees = (view: StatusView | null): boolean =>
         view?.phase === 'running' && view.silentMs === undefined && view.term === views[0]?.term;
       const index = this.#voterIds.indexOf(views[0]?.coordinator ?? '');
       return views.every(agrees) && index >= 0 ? (this.members[index + 1] ?? null) : null;
     };
-    return this.until('the nodes agree on a coordinator of the running load', look, limitMs, among);
+    return this.until('the nodes agree on a coordinator of the running load', poll, limitMs, among);
   }
 
   async pause({ process }: Member, ms: number): Promise<void> {
@@ -145,14 +145,14 @@ export class WanSwarm {
   }
 
   async disconnect({ host }: Member, ms: number): Promise<void> {
-    await this.wan.ask({ type: 'link', host, isUp: false });
+    await this.wan.send({ type: 'link', host, isUp: false });
     await sleep(ms);
-    await this.wan.ask({ type: 'link', host, isUp: true });
+    await this.wan.send({ type: 'link', host, isUp: true });
   }
 
   /** Takes the link down first, because a machine that vanishes resets no connections. */
   async destroy({ host, process }: Member): Promise<void> {
-    await this.wan.ask({ type: 'link', host, isUp: false });
+    await this.wan.send({ type: 'link', host, isUp: false });
     kill(process.pid);
   }
 
@@ -161,7 +161,7 @@ export class WanSwarm {
    * last request is ignored.
    */
   async loadGapMs(isOver = false): Promise<number> {
-    const clients = Object.values((await this.wan.ask({ type: 'state' })).clients);
+    const clients = Object.values((await this.wan.send({ type: 'state' })).clients);
     return Math.max(...clients.map(({ lastMs, gapMsMax }) => Math.max(gapMsMax, isOver ? 0 : monotonicNowMs() - lastMs)));
   }
 
@@ -186,9 +186,9 @@ export class WanSwarm {
     return join(this.#folder, String(host));
   }
 
-  #spawn(words: readonly string[], init: { readonly entry?: string; readonly ticket?: string }): Started {
+  #spawn(args: readonly string[], init: { readonly entry?: string; readonly ticket?: string }): HarnessProcess {
     const host = this.members.length;
-    const process = this.#init.kit.start(words, { ...init, inside: this.wan.hosts[host]!.inside });
+    const process = this.#init.kit.start(args, { ...init, inside: this.wan.hosts[host]!.inside });
     this.members.push({ host, folder: this.#folderOf(host), process });
     return process;
   }

@@ -93,7 +93,7 @@ function forward(from: Port, packet: Buffer): void {
   else setTimeout(writeSync, impairment.roundTripMs / 2, to.fd, Buffer.from(packet));
 }
 
-function obey(command: WanCommand): void {
+function handleCommand(command: WanCommand): void {
   if (command.type === 'impair') impairment = command;
   if (command.type === 'link') ports[command.host]!.isUp = command.isUp;
   if (command.type === 'move') {
@@ -115,7 +115,7 @@ const target = createServer((request, response) => {
   clients[address] = { lastMs, gapMsMax: Math.max(before.gapMsMax, lastMs - before.lastMs) };
   response.end('ok');
 }).listen(init.targetPort, '0.0.0.0');
-process.on('message', obey);
+process.on('message', handleCommand);
 process.on('disconnect', () => {
   for (const poll of polls) poll.close();
   target.close().closeAllConnections();

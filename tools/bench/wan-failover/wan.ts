@@ -9,7 +9,7 @@ import type { WanCommand, WanInit, WanState } from './wan-process.ts';
 export interface Wan {
   readonly hosts: readonly LabHost[];
   readonly targetUrl: string;
-  ask(command: WanCommand): Promise<WanState>;
+  send(command: WanCommand): Promise<WanState>;
   close(): void;
 }
 
@@ -27,24 +27,24 @@ export async function openWan(behindNat: readonly boolean[], randomSeed: number)
     targetPort: TARGET_PORT,
     randomSeed,
   };
-  const [program, ...words] = network.hub.inside;
+  const [program, ...args] = network.hub.inside;
   const script = fileURLToPath(new URL('wan-process.ts', import.meta.url));
-  const child = spawn(program, [...words, process.execPath, script, JSON.stringify(init)], {
+  const child = spawn(program, [...args, process.execPath, script, JSON.stringify(init)], {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
   });
   const waiting: PromiseWithResolvers<WanState>[] = [];
   child.on('message', (state) => waiting.shift()?.resolve(state as WanState));
   child.on('exit', () => {
-    for (const answer of waiting.splice(0)) answer.reject(new Error('the WAN process has exited'));
+    for (const response of waiting.splice(0)) response.reject(new Error('the WAN process has exited'));
   });
   const wan: Wan = {
     hosts,
     targetUrl: `http://${network.hub.address}:${TARGET_PORT}`,
-    ask(command) {
-      const answer = Promise.withResolvers<WanState>();
-      waiting.push(answer);
-      child.send(command, (error) => error !== null && answer.reject(error));
-      return answer.promise;
+    send(command) {
+      const response = Promise.withResolvers<WanState>();
+      waiting.push(response);
+      child.send(command, (error) => error !== null && response.reject(error));
+      return response.promise;
     },
     close() {
       child.kill('SIGKILL');
@@ -52,7 +52,7 @@ export async function openWan(behindNat: readonly boolean[], randomSeed: number)
     },
   };
   try {
-    await wan.ask({ type: 'state' });
+    await wan.send({ type: 'state' });
     for (const [index, host] of hosts.entries()) {
       // CUBIC is the default in common machine images, and handles loss far worse than BBR.
       const route = 'route add 10.213.0.0/16 dev wan congctl cubic';

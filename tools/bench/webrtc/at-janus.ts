@@ -1,19 +1,19 @@
 // Runs `webrtc` participants in a real worker process, with a fresh Janus on the other cores.
 
 import { type Janus, missingForJanus, startJanus } from '../../lab/janus/janus.ts';
-import { type Lab, moveTo, type Program, withLab } from '../media/lab.ts';
+import { type BenchHarness, type BenchProcess, pinProcess, withBenchHarness } from '../media/lab.ts';
 import { startLoadedWorker } from '../media/loaded-worker.ts';
 
 /** Per second, 50 packets of 80 bytes and 20 packets of 1,000 bytes. */
 export const STEADY = { audio: { dtx: false }, video: { rate: '160kbit', frameRate: 20, adaptive: false } };
 
-export async function withJanus<T>(work: (lab: Lab, janus: Janus) => Promise<T>): Promise<T> {
+export async function withJanus<T>(work: (lab: BenchHarness, janus: Janus) => Promise<T>): Promise<T> {
   const missing = missingForJanus();
   if (missing !== '') throw new Error(missing);
   const janus = await startJanus();
   try {
-    moveTo('peer', janus.pid);
-    return await withLab((lab) => work(lab, janus));
+    pinProcess('peer', janus.pid);
+    return await withBenchHarness((lab) => work(lab, janus));
   } finally {
     await janus.stop();
   }
@@ -26,5 +26,10 @@ export const groupOf = (endpoints: number, rampS: number, behavior: object): obj
   behavior,
 });
 
-export const startParticipants = (lab: Lab, { host }: Janus, groups: object, nodeFlags: readonly string[] = []): Promise<Program> =>
+export const startParticipants = (
+  lab: BenchHarness,
+  { host }: Janus,
+  groups: object,
+  nodeFlags: readonly string[] = [],
+): Promise<BenchProcess> =>
   startLoadedWorker(lab, { scenarioText: JSON.stringify({ name: 'bench', groups }), targets: [`${host}:*`], nodeFlags });

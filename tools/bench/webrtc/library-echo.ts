@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { Audio, PeerConnection, type Track, Video } from 'node-datachannel';
 import { WebSocket } from 'ws';
 
-interface Answer {
+interface JanusResponse {
   readonly janus: string;
   readonly transaction: string;
   readonly data: { readonly id: number };
@@ -17,12 +17,12 @@ const TICK_MS = 5;
 const [url = '', count = '0'] = process.argv.slice(2);
 const socket = new WebSocket(url, 'janus-protocol');
 await once(socket, 'open');
-const waiting: ((answer: Answer) => void)[] = [];
+const waiting: ((answer: JanusResponse) => void)[] = [];
 socket.on('message', (text) => {
-  const answer = JSON.parse(String(text)) as Answer;
+  const answer = JSON.parse(String(text)) as JanusResponse;
   if (answer.janus !== 'ack') waiting[Number(answer.transaction)]?.(answer);
 });
-const ask = (request: object): Promise<Answer> =>
+const send = (request: object): Promise<JanusResponse> =>
   new Promise((resolve) => socket.send(JSON.stringify({ ...request, transaction: String(waiting.push(resolve) - 1) })));
 
 /** Exported to keep them referenced, because a connection closes when its object is garbage collected. */
@@ -54,7 +54,7 @@ setInterval(() => {
     }
 }, TICK_MS);
 
-const session = (await ask({ janus: 'create' })).data.id;
+const session = (await send({ janus: 'create' })).data.id;
 while (connections.length < Number(count)) {
   const connection = new PeerConnection('baseline', { iceServers: [], disableAutoNegotiation: true });
   connections.push(connection);
@@ -64,9 +64,9 @@ while (connections.length < Number(count)) {
   addStream(connection, audio, 111, 80, 20, 960);
   addStream(connection, video, 96, 1_000, 50, 4_500);
   connection.setLocalDescription('offer');
-  const handle = (await ask({ janus: 'attach', session_id: session, plugin: 'janus.plugin.echotest' })).data.id;
+  const handle = (await send({ janus: 'attach', session_id: session, plugin: 'janus.plugin.echotest' })).data.id;
   const jsep = { type: 'offer', sdp: connection.localDescription()?.sdp };
-  const answer = await ask({ janus: 'message', session_id: session, handle_id: handle, body: { audio: true, video: true }, jsep });
+  const answer = await send({ janus: 'message', session_id: session, handle_id: handle, body: { audio: true, video: true }, jsep });
   connection.setRemoteDescription(answer.jsep.sdp, 'answer');
 }
 process.stdout.write('ready\n');

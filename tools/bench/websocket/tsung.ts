@@ -2,26 +2,26 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { HOST, type Lab, residentBytesOf, sleep } from '../media/lab.ts';
+import { type BenchHarness, HOST, residentBytesOf, sleep } from '../media/lab.ts';
 import { type AudienceInit, lastCounts, PORT, startWebcast, untilOpen } from './audience.ts';
 
 const SETTLE_MS = 5_000;
 /** Tsung exits after this time, even if the benchmark dies. */
-const LIFE_S = 200;
+const DURATION_S = 200;
 
 const configuration = ({ viewers, joinPerS }: AudienceInit): string => `<?xml version="1.0"?>
 <!DOCTYPE tsung SYSTEM "/usr/share/tsung/tsung-1.0.dtd">
 <tsung loglevel="error" version="1.0">
   <clients><client host="localhost" use_controller_vm="true" maxusers="${2 * viewers}"/></clients>
   <servers><server host="${HOST}" port="${PORT}" type="tcp"/></servers>
-  <load duration="${LIFE_S}" unit="second">
-    <arrivalphase phase="1" duration="${LIFE_S}" unit="second"><users maxnumber="${viewers}" arrivalrate="${joinPerS}" unit="second"/></arrivalphase>
+  <load duration="${DURATION_S}" unit="second">
+    <arrivalphase phase="1" duration="${DURATION_S}" unit="second"><users maxnumber="${viewers}" arrivalrate="${joinPerS}" unit="second"/></arrivalphase>
   </load>
   <options><option name="hibernate" value="1"/></options>
   <sessions>
     <session name="viewer" probability="100" type="ts_websocket">
       <request><websocket type="connect" path="/"/></request>
-      <thinktime value="${LIFE_S}"/>
+      <thinktime value="${DURATION_S}"/>
       <request><websocket type="close"/></request>
     </session>
   </sessions>
@@ -29,7 +29,7 @@ const configuration = ({ viewers, joinPerS }: AudienceInit): string => `<?xml ve
 `;
 
 /** Measures the resident bytes of the Erlang VM, which is the child of the `tsung` script. */
-export async function holdByTsung(lab: Lab, init: AudienceInit): Promise<{ readonly residentBytes: number }> {
+export async function holdByTsung(lab: BenchHarness, init: AudienceInit): Promise<{ readonly residentBytes: number }> {
   const server = await startWebcast(lab, 1, init.everyMs, init.everyMs);
   const path = join(lab.folder, 'tsung.xml');
   writeFileSync(path, configuration(init));

@@ -2,14 +2,14 @@
 // through the C server, which sends no messages itself.
 
 import { openFilesMax } from '../../../node/adapters/open-files.ts';
-import { HOST, type Lab, type Program } from '../media/lab.ts';
-import { HELD_BY_PROCESS, startWebcast, viewerOf } from './audience.ts';
+import { type BenchHarness, type BenchProcess, HOST } from '../media/lab.ts';
+import { CONNECTIONS_PER_PROCESS, startWebcast, viewerOf } from './audience.ts';
 
 const PORT = 9_320;
 const PING_MS = 10_000;
 const SPEAK_PER_S = 0.1;
 /** File descriptors that each server process reserves for other uses than viewers. */
-const FILES_KEPT = 100;
+const FILES_RESERVED = 100;
 
 export interface WebcastSize {
   readonly viewers: number;
@@ -31,7 +31,7 @@ export function webcastOf(name: string, { viewers, joinS, holdS }: WebcastSize):
   });
 }
 
-export function startSpokenWebcast(lab: Lab, viewers: number): Promise<Program> {
-  const processes = Math.ceil((viewers + FILES_KEPT) / Math.min(HELD_BY_PROCESS, openFilesMax() - FILES_KEPT));
+export function startRelayWebcast(lab: BenchHarness, viewers: number): Promise<BenchProcess> {
+  const processes = Math.ceil((viewers + FILES_RESERVED) / Math.min(CONNECTIONS_PER_PROCESS, openFilesMax() - FILES_RESERVED));
   return startWebcast(lab, processes, 0, PING_MS, PORT);
 }

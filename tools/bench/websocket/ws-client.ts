@@ -6,18 +6,18 @@ import { out } from '../../../node/adapters/terminal.ts';
 
 const [url = '', viewers = '0', joinPerS = '1000'] = process.argv.slice(2);
 const sockets: WebSocket[] = [];
-let heard = 0;
+let received = 0;
 let open = 0;
 const STEP_MS = 20;
 
 const joining = setInterval(() => {
   for (let count = 0; count < (Number(joinPerS) * STEP_MS) / 1000 && sockets.length < Number(viewers); count++) {
     const socket = new WebSocket(url, { perMessageDeflate: false });
-    socket.on('message', () => heard++);
+    socket.on('message', () => received++);
     socket.once('open', () => {
       if (++open < Number(viewers)) return;
       out('up');
-      setInterval(() => out(String(heard)), 1000);
+      setInterval(() => out(String(received)), 1000);
     });
     sockets.push(socket);
   }

@@ -5,7 +5,7 @@ import { count, flag, ms, named, nullable, text, texts } from '../../../node/rep
 
 const HOST_STATES = ['cued', 'applied', 'healed', 'refused', 'stuck', 'unconfirmed'] as const;
 
-export const faultRow = named(
+export const faultRowSchema = named(
   'FaultRow',
   'One injection of a fault, or a scenario fault that is not yet due.',
   z.strictObject({
@@ -38,7 +38,7 @@ export const faultRow = named(
   }),
 );
 
-export const faultTypeList = named(
+export const faultTypeListSchema = named(
   'FaultTypeList',
   'The available fault types.',
   z.array(

@@ -5,9 +5,9 @@ import { DURATION_MS_MAX } from '../../../node/base/duration.ts';
 import { count, flag, ms, named, nullable, numbers, numeric, text, texts, wallMs } from '../../../node/report/schemas/builders.ts';
 import { exitCodeSchema } from '../../../node/report/schemas/summary.ts';
 import { FILE_BYTES_MAX, NODES_MAX } from '../bounds.ts';
-import { agreedUsd, costView, machinesPlan, machinesRequest } from './machines.ts';
-import { problemView } from './problems.ts';
-import { request } from './request.ts';
+import { agreedUsdSchema, costViewSchema, instancesPlanSchema, instancesRequestSchema } from './machines.ts';
+import { problemViewSchema } from './problems.ts';
+import { namedRequest } from './request.ts';
 
 /** Maximum length of a scenario, in characters. */
 export const SCENARIO_LENGTH_MAX = 256 * 1024;
@@ -17,7 +17,7 @@ const ADDRESS_LENGTH_MAX = 2000;
 
 const base64Length = (bytes: number): number => 4 * Math.ceil(bytes / 3);
 
-export const scenarioPath = z
+export const scenarioPathSchema = z
   .string()
   .min(1)
   .max(PATH_LENGTH_MAX)
@@ -27,12 +27,12 @@ const variables = z
   .record(z.string().max(PATH_LENGTH_MAX), z.string().max(VALUE_LENGTH_MAX))
   .default({})
   .describe('Variables, as with -e NAME=VALUE.');
-const machines = machinesRequest.optional().describe('Cloud instances to use instead of local nodes.');
+const machines = instancesRequestSchema.optional().describe('Cloud instances to use instead of local nodes.');
 const nodes = z.int().min(1).max(NODES_MAX).default(2).describe('Number of local load nodes.');
 
 const endpoints = z.int().min(1).max(10_000_000);
 const forMs = z.int().min(1).max(DURATION_MS_MAX);
-export const totalRequest = z
+export const totalLoadRequestSchema = z
   .strictObject({
     endpoints: endpoints.optional().describe('Concurrent endpoints (virtual users) across all groups, as with --users.'),
     rate: z.number().positive().max(1_000_000).optional().describe('Arrivals per second across all groups, as with --rate.'),
@@ -48,32 +48,40 @@ const version = z
   .optional()
   .describe('The ETag from the last read or save of the scenario. The request is rejected if the file has changed since.');
 
-export const saveRequest = request(
+export const saveRequestSchema = namedRequest(
   'SaveRequest',
   'Saves a scenario.',
-  z.strictObject({ path: scenarioPath, text: scenarioText, version }),
+  z.strictObject({ path: scenarioPathSchema, text: scenarioText, version }),
   { path: 'my-service.yaml', text: 'name: my-service\n' },
 );
 
-export const planRequest = request(
+export const planRequestSchema = namedRequest(
   'PlanRequest',
   'Plans a scenario, which does not have to be saved.',
-  z.strictObject({ path: scenarioPath, text: scenarioText, variables, nodes, machines, total: totalRequest }),
+  z.strictObject({ path: scenarioPathSchema, text: scenarioText, variables, nodes, machines, total: totalLoadRequestSchema }),
   { path: 'my-service.yaml', text: 'name: my-service\n', variables: {}, nodes: 2 },
 );
 
-export const startRequest = request(
+export const startRequestSchema = namedRequest(
   'StartRequest',
   'Runs a scenario on local nodes or on cloud instances.',
-  z.strictObject({ path: scenarioPath, version, variables, nodes, machines, total: totalRequest, agreedUsd }),
+  z.strictObject({
+    path: scenarioPathSchema,
+    version,
+    variables,
+    nodes,
+    machines,
+    total: totalLoadRequestSchema,
+    agreedUsd: agreedUsdSchema,
+  }),
   { path: 'my-service.yaml', variables: { callers: '200' }, nodes: 2 },
 );
 
-export const newRequest = request(
+export const newScenarioRequestSchema = namedRequest(
   'NewRequest',
   'Creates a scenario for a URL.',
   z.strictObject({
-    path: scenarioPath,
+    path: scenarioPathSchema,
     address: z
       .string()
       .min(1)
@@ -85,7 +93,7 @@ export const newRequest = request(
   { path: 'my-service.yaml', address: 'https://my-service.example/', endpoints: 50, forMs: 120_000 },
 );
 
-export const fileRequest = request(
+export const fileRequestSchema = namedRequest(
   'FileRequest',
   'Adds a file to the folder: a scenario, a data table (CSV, .xlsx), or a file to convert into a scenario (HAR, curl command, SIPp XML).',
   z.strictObject({
@@ -95,15 +103,15 @@ export const fileRequest = request(
       .min(1)
       .max(base64Length(FILE_BYTES_MAX))
       .describe(`Contents in Base64. At most ${FILE_BYTES_MAX / 1024 ** 2} MiB before encoding.`),
-    path: scenarioPath
+    path: scenarioPathSchema
       .optional()
       .describe('Path of the new scenario. Defaults to the file name, with a number appended if that name is taken.'),
-    total: totalRequest,
+    total: totalLoadRequestSchema,
   }),
   { name: 'visit.har', base64: 'eyJsb2ciOnt9fQ==' },
 );
 
-export const addedView = named(
+export const addedFilesViewSchema = named(
   'AddedView',
   'The files added to the folder. Existing files are never overwritten.',
   z.strictObject({
@@ -120,7 +128,7 @@ export const addedView = named(
   },
 );
 
-export const scenarioRows = named(
+export const scenarioRowsSchema = named(
   'ScenarioRows',
   "The scenarios in the console's folder and its scenarios/ subfolder.",
   z.array(
@@ -152,13 +160,13 @@ const planNode = z.strictObject({
   capacityCores: numeric('CPU cores available.'),
 });
 
-export const planView = named(
+export const planViewSchema = named(
   'PlanView',
   'The plan of a scenario, or all of its problems.',
   z.discriminatedUnion('ok', [
     z.strictObject({
       ok: z.literal(false),
-      problems: z.array(problemView),
+      problems: z.array(problemViewSchema),
       command: text('The equivalent command line.'),
     }),
     z.strictObject({
@@ -189,14 +197,14 @@ export const planView = named(
       faults: texts('The fault schedule, one sentence per fault. Absent if there are no faults.').optional(),
       targets: texts('Hosts and ports that may receive load.'),
       unplaceable: texts('Reasons why some load cannot be placed on a node. Empty if all load fits.'),
-      machines: nullable(machinesPlan).describe('Null for a local run.'),
+      machines: nullable(instancesPlanSchema).describe('Null for a local run.'),
     }),
   ]),
 );
 
-export const runId = z.strictObject({ id: z.string().min(1).max(255).describe('Name of the run folder, or "latest".') });
+export const runIdParamsSchema = z.strictObject({ id: z.string().min(1).max(255).describe('Name of the run folder, or "latest".') });
 
-export const runRow = named(
+export const runRowSchema = named(
   'RunRow',
   "A run in the console's folder.",
   z.strictObject({
@@ -221,27 +229,27 @@ export const runRow = named(
   },
 );
 
-export const runRows = named('RunRows', "The runs in the console's folder, newest first.", z.array(runRow));
+export const runRowsSchema = named('RunRows', "The runs in the console's folder, newest first.", z.array(runRowSchema));
 
-export const startedRun = named(
+export const startedRunSchema = named(
   'StartedRun',
   'The run that this console started last. Scripts poll it until isRunning is false.',
   z.strictObject({
     isRunning: flag('Whether the process is running.'),
-    run: nullable(runRow),
+    run: nullable(runRowSchema),
     complaint: nullable(text('For operators: the error output of a process that ended without a report. Otherwise null.')),
   }),
 );
 
-export const againView = named(
+export const rerunViewSchema = named(
   'AgainView',
   'The arguments with which a run was started.',
   z.strictObject({
     command: text('The full command line.'),
-    request: startRequest.describe("The arguments as values of Catapult's form."),
+    request: startRequestSchema.describe("The arguments as values of Catapult's form."),
     more: texts('Arguments that the form has no field for. Repeating the run keeps them.'),
     isChanged: flag('Whether the scenario file was changed or deleted since the run.'),
-    cost: nullable(costView).describe('Null for a local run, or if the cost cannot be estimated.'),
-    problems: z.array(problemView).describe('Reasons why the run would be rejected now.'),
+    cost: nullable(costViewSchema).describe('Null for a local run, or if the cost cannot be estimated.'),
+    problems: z.array(problemViewSchema).describe('Reasons why the run would be rejected now.'),
   }),
 );

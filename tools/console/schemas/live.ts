@@ -3,15 +3,15 @@
 import { z } from 'zod';
 import { count, flag, labels, ms, named, nullable, numeric, schemaOf, text, texts, wallMs } from '../../../node/report/schemas/builders.ts';
 import { dashboardViewSchema } from '../../../node/report/schemas/dashboard.ts';
-import { placeLatencySchema, thresholdResultSchema } from '../../../node/report/schemas/metrics.ts';
+import { locationLatencySchema, thresholdResultSchema } from '../../../node/report/schemas/metrics.ts';
 import { noteFields } from '../../../node/report/schemas/notes.ts';
 import { summarySchema } from '../../../node/report/schemas/summary.ts';
 import { heatMapSchema, timelineReportSchema } from '../../../node/report/schemas/timeline.ts';
 import type { LiveTimeline, RunReport } from '../../../node/runtime/collector.ts';
 import type { LogTail } from '../../../node/runtime/node-status.ts';
-import { faultRow } from './faults.ts';
+import { faultRowSchema } from './faults.ts';
 
-export const nodeRow = named(
+export const nodeRowSchema = named(
   'NodeRow',
   'The current state of a node. Measurements are from its latest one-second window, and null before the first window.',
   z.strictObject({
@@ -39,7 +39,7 @@ export const nodeRow = named(
   }),
 );
 
-export const shardMap = named(
+export const shardMapSchema = named(
   'ShardMap',
   'Shard ownership. The lists are indexed by shard ID.',
   z.strictObject({
@@ -58,9 +58,9 @@ export const shardMap = named(
   }),
 );
 
-export const eventRow = named('EventRow', 'An event in the swarm.', z.strictObject(noteFields));
+export const eventRowSchema = named('EventRow', 'An event in the swarm.', z.strictObject(noteFields));
 
-export const groupFactor = named(
+export const groupFactorSchema = named(
   'GroupFactor',
   'The scale factor of a group.',
   z.strictObject({
@@ -70,7 +70,7 @@ export const groupFactor = named(
   }),
 );
 
-export const liveState = named(
+export const liveStateSchema = named(
   'LiveState',
   'The current state of the swarm.',
   z.strictObject({
@@ -81,36 +81,36 @@ export const liveState = named(
     coordinator: nullable(text('Display name of the coordinator. Null if there is none.')),
     term: count('Election term.'),
     board: dashboardViewSchema,
-    nodes: z.array(nodeRow),
-    shards: shardMap,
+    nodes: z.array(nodeRowSchema),
+    shards: shardMapSchema,
     thresholds: z.array(thresholdResultSchema),
-    latencyByPlace: z.array(placeLatencySchema).describe('Latency by provider and by region, if the nodes differ in these labels.'),
+    latencyByPlace: z.array(locationLatencySchema).describe('Latency by provider and by region, if the nodes differ in these labels.'),
     factor: numeric('Current scale factor of the whole load; 1 is as planned.'),
-    factors: z.array(groupFactor).describe('The scale factor of each group.'),
-    faults: z.array(faultRow).optional().describe('Faults in time order, pending ones last. Absent if there are none.'),
+    factors: z.array(groupFactorSchema).describe('The scale factor of each group.'),
+    faults: z.array(faultRowSchema).optional().describe('Faults in time order, pending ones last. Absent if there are none.'),
     isOneMachine: flag('Whether all nodes were started on one machine by one `quilt-swarm run`.'),
   }),
 );
 
-export const stateView = named(
+export const stateViewSchema = named(
   'StateView',
   'The current state of the swarm and its recent events.',
-  z.strictObject({ ...liveState.shape, events: z.array(eventRow).describe('The most recent events.') }),
+  z.strictObject({ ...liveStateSchema.shape, events: z.array(eventRowSchema).describe('The most recent events.') }),
 );
 
-export const runBySecond = schemaOf<LiveTimeline>()(
+export const runTimelineSchema = schemaOf<LiveTimeline>()(
   'RunBySecond',
   'The timeline of a run and its latency heat maps.',
   z.strictObject({ timeline: timelineReportSchema, heat: z.array(heatMapSchema) }),
 );
 
-export const report = schemaOf<RunReport>()(
+export const runReportSchema = schemaOf<RunReport>()(
   'Report',
   'The report of a finished run.',
   z.strictObject({ summary: summarySchema, text: text('The summary as the terminal prints it.') }),
 );
 
-export const logTail = schemaOf<LogTail>()(
+export const logTailSchema = schemaOf<LogTail>()(
   'LogTail',
   'The most recent log lines of a node.',
   z.strictObject({
@@ -130,13 +130,13 @@ const timelineMessage = named(
   }),
 );
 
-export const eventsMessage = named(
+export const eventsMessageSchema = named(
   'EventsMessage',
   'The first message has all events, later ones only new events. All are sent again if older events arrive or T0 changes.',
-  z.strictObject({ type: z.literal('events'), isWhole: flag('If true, discard all earlier events.'), events: z.array(eventRow) }),
+  z.strictObject({ type: z.literal('events'), isWhole: flag('If true, discard all earlier events.'), events: z.array(eventRowSchema) }),
 );
 
-export const awayMessage = named(
+export const unreachableMessageSchema = named(
   'AwayMessage',
   'The swarm is unreachable, or there is none. The console retries unless the run has ended. Earlier messages describe the time of the last response.',
   z.strictObject({
@@ -148,7 +148,7 @@ export const awayMessage = named(
   }),
 );
 
-export const startedView = named(
+export const startedProcessViewSchema = named(
   'StartedView',
   'A process that this console started, or that another user started later in its folder. It shows progress and errors before the run can be watched.',
   z.strictObject({
@@ -170,17 +170,17 @@ export const startedView = named(
 const startedMessage = named(
   'StartedMessage',
   'Sent to operators whenever the state of the most recently started process changes.',
-  z.strictObject({ type: z.literal('started'), started: startedView }),
+  z.strictObject({ type: z.literal('started'), started: startedProcessViewSchema }),
 );
 
-export const liveMessage = named(
+export const liveMessageSchema = named(
   'LiveMessage',
   'A message on the live WebSocket, as JSON text.',
   z.discriminatedUnion('type', [
-    z.strictObject({ type: z.literal('state').describe('Sent once per second.'), state: liveState }),
-    eventsMessage,
+    z.strictObject({ type: z.literal('state').describe('Sent once per second.'), state: liveStateSchema }),
+    eventsMessageSchema,
     timelineMessage,
-    awayMessage,
+    unreachableMessageSchema,
     startedMessage,
     z.strictObject({
       type: z.literal('report').describe('Sent when the run has ended.'),

@@ -3,8 +3,8 @@
 import { z } from 'zod';
 import { count, flag, ms, named, nullable, numeric, text, texts } from '../../../node/report/schemas/builders.ts';
 import { PLACEMENTS_MAX } from '../bounds.ts';
-import { problemView } from './problems.ts';
-import { request } from './request.ts';
+import { problemViewSchema } from './problems.ts';
+import { namedRequest } from './request.ts';
 
 const WORD_LENGTH_MAX = 200;
 const HOST = /^[A-Za-z0-9][A-Za-z0-9.:-]{0,252}$/;
@@ -13,7 +13,7 @@ const MAX_COST_USD = 1e9;
 /** A command-line argument. It must not start with a dash, so that it cannot be parsed as a flag. */
 const placement = z.string().min(1).max(WORD_LENGTH_MAX).regex(/^[^-]/);
 
-export const machinesRequest = request(
+export const instancesRequestSchema = namedRequest(
   'MachinesRequest',
   'The cloud instances to launch, in the syntax of `launch`.',
   z.strictObject({
@@ -37,13 +37,13 @@ export const machinesRequest = request(
   { on: ['aws:eu-central-1:c7i.xlarge=4'], mix: [], spotSharePercent: 0, host: 'load.example.com', maxCostUsd: 5 },
 );
 
-export const agreedUsd = z
+export const agreedUsdSchema = z
   .number()
   .min(0)
   .optional()
   .describe('The cost that the user accepted, in US dollars. A more expensive launch is rejected.');
 
-export const cloudList = named(
+export const cloudListSchema = named(
   'CloudRows',
   'The available cloud providers.',
   z.array(
@@ -57,13 +57,15 @@ export const cloudList = named(
         regions: z
           .array(z.strictObject({ region: text('Region name.'), machineTypes: texts('Instance types with a known price.') }))
           .describe('Regions with known prices. Other regions are accepted, but their cost cannot be estimated.'),
-        problem: nullable(problemView).describe('The reason why the provider cannot be used, such as missing credentials. Null if it can.'),
+        problem: nullable(problemViewSchema).describe(
+          'The reason why the provider cannot be used, such as missing credentials. Null if it can.',
+        ),
       }),
     ),
   ),
 );
 
-export const costView = named(
+export const costViewSchema = named(
   'CostView',
   'The estimated cost, as computed by `plan --on`.',
   z.strictObject({
@@ -91,14 +93,14 @@ export const costView = named(
   }),
 );
 
-export const machinesPlan = named(
+export const instancesPlanSchema = named(
   'MachinesPlan',
   'The instances that a launch would provision.',
   z.strictObject({
     on: texts('The requested instances, or those chosen for the mix, as --on arguments.'),
-    cost: nullable(costView).describe('Null if the arguments are invalid.'),
-    problems: z.array(problemView).describe('Reasons why the launch would be rejected.'),
+    cost: nullable(costViewSchema).describe('Null if the arguments are invalid.'),
+    problems: z.array(problemViewSchema).describe('Reasons why the launch would be rejected.'),
   }),
 );
 
-export const againRequest = request('AgainRequest', 'Repeats a run.', z.strictObject({ agreedUsd }), {});
+export const rerunRequestSchema = namedRequest('AgainRequest', 'Repeats a run.', z.strictObject({ agreedUsd: agreedUsdSchema }), {});

@@ -13,9 +13,9 @@ const problemFields = {
   key: nullable(text('Dotted path of the invalid field in the scenario or the request, such as body.factor.')),
 };
 
-export const problemView = named('Problem', 'A problem in a scenario.', z.strictObject(problemFields));
+export const problemViewSchema = named('Problem', 'A problem in a scenario.', z.strictObject(problemFields));
 
-export const refusal = named(
+export const apiErrorSchema = named(
   'Refusal',
   'The body of every error response.',
   z.strictObject({ ...problemFields, more: z.int().min(0).describe('Number of further problems.') }),
@@ -31,7 +31,7 @@ export const refusal = named(
 );
 
 /** The meaning of each error status, used in hints and in the OpenAPI document. */
-export const REFUSED = {
+export const ERROR_STATUSES = {
   400: 'The request does not match the schema; `key` names the field.',
   401: 'There is no session, or the token or code is invalid, used or expired.',
   403: 'The session or token is read-only, or the request comes from another site.',
@@ -44,4 +44,4 @@ export const REFUSED = {
   503: 'Too many live sockets are open.',
 } as const;
 
-export type RefusedStatus = keyof typeof REFUSED;
+export type ErrorStatus = keyof typeof ERROR_STATUSES;

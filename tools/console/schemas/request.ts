@@ -6,7 +6,7 @@ import { reserveSchemaId } from '../../../node/report/schemas/builders.ts';
 export const requestSchemas = z.registry<{ id: string }>();
 
 /** Registers the schema of a request body under its name in the OpenAPI document. */
-export function request<S extends z.ZodType>(id: string, description: string, schema: S, ...examples: z.input<S>[]): S {
+export function namedRequest<S extends z.ZodType>(id: string, description: string, schema: S, ...examples: z.input<S>[]): S {
   const described = schema.meta({ description, examples }) as S;
   requestSchemas.add(described, reserveSchemaId(id));
   return described;

@@ -3,9 +3,9 @@
 import { z } from 'zod';
 import { flag, named, nullable, text } from '../../../node/report/schemas/builders.ts';
 import { FACTOR_MAX } from '../bounds.ts';
-import { request } from './request.ts';
+import { namedRequest } from './request.ts';
 
-export const loginRequest = request(
+export const loginRequestSchema = namedRequest(
   'LoginRequest',
   'A login code: the part after the # in the link that the terminal prints.',
   z.strictObject({
@@ -14,13 +14,18 @@ export const loginRequest = request(
   { code: 'q0V9yq3r4nS7mZ1bX8cLtK2d' },
 );
 
-export const nothing = request('Nothing', 'An empty object.', z.strictObject({}), {});
+export const emptyRequestSchema = namedRequest('Nothing', 'An empty object.', z.strictObject({}), {});
 
-export const isDone = named('IsDone', 'The request succeeded.', z.strictObject({ ok: z.literal(true).describe('Always true.') }), {
-  ok: true,
-});
+export const okResponseSchema = named(
+  'IsDone',
+  'The request succeeded.',
+  z.strictObject({ ok: z.literal(true).describe('Always true.') }),
+  {
+    ok: true,
+  },
+);
 
-export const sessionView = named(
+export const sessionViewSchema = named(
   'SessionView',
   'The current session and its permissions.',
   z.strictObject({
@@ -45,7 +50,7 @@ export const sessionView = named(
   { protocol: 1, version: '0.1.0', mode: 'catapult', swarmId: null, canSteer: true, canStart: true, canShare: true, watchesBecause: null },
 );
 
-export const done = named(
+export const actionResponseSchema = named(
   'Done',
   'The action succeeded.',
   z.strictObject({
@@ -66,7 +71,7 @@ const forRun = z
 
 const word = z.string().min(1).max(200);
 
-export const orderRequest = request(
+export const commandRequestSchema = namedRequest(
   'OrderRequest',
   'An operator command for the running swarm, which the console signs with its key, or for the process that is starting a run.',
   z.discriminatedUnion('order', [
@@ -113,7 +118,7 @@ export const orderRequest = request(
   { order: 'heal' },
 );
 
-export const watchRequest = request(
+export const watchRequestSchema = namedRequest(
   'WatchRequest',
   'Selects which of two concurrent runs all viewers of this console watch.',
   z.strictObject({
@@ -126,7 +131,7 @@ export const watchRequest = request(
   { run: 'own' },
 );
 
-export const shareView = named(
+export const shareViewSchema = named(
   'ShareView',
   'A read-only link.',
   z.strictObject({

@@ -9,12 +9,12 @@ import fastifyRateLimit from '@fastify/rate-limit';
 import fastifyStatic from '@fastify/static';
 import fastify, { type FastifyError, type FastifyInstance } from 'fastify';
 import { type WebSocket, WebSocketServer } from 'ws';
-import { REFUSED, type RefusedStatus } from '../schemas/problems.ts';
+import { ERROR_STATUSES, type ErrorStatus } from '../schemas/problems.ts';
 import type { LiveFeed } from './live-feed.ts';
 import { LOGIN_SCRIPT, LOGIN_STYLE, loginPage } from './login-page.ts';
 import { describeApi } from './openapi.ts';
-import { refusalOf, refuse } from './refusal.ts';
-import { type ApiContext, register } from './route.ts';
+import { sendApiError, toErrorResponse } from './refusal.ts';
+import { type ApiContext, registerRoutes } from './route.ts';
 import { API } from './routes.ts';
 import { createGuards, type Guards } from './visitor.ts';
 
@@ -32,13 +32,13 @@ export interface ConsoleInit extends Omit<ApiContext, 'description' | 'isSecure'
 const BODY_BYTES_MAX = 512 * 1024;
 const WATCHERS_MAX = 64;
 /** Messages are dropped for a browser with more than this many bytes buffered. */
-const BEHIND_BYTES_MAX = 8 * 1024 * 1024;
+const BUFFERED_BYTES_MAX = 8 * 1024 * 1024;
 /** Time that browsers have to receive the last messages at shutdown. */
 const CLOSE_MS_MAX = 500;
 /** The "going away" close code (RFC 6455, 7.4.1). */
 const GOING_AWAY = 1001;
 
-const POLICY = [
+const CONTENT_SECURITY_POLICY = [
   "default-src 'none'",
   "script-src 'self'",
   "style-src 'self'",
@@ -52,7 +52,7 @@ const POLICY = [
 ].join('; ');
 
 const HEADERS: Readonly<Record<string, string>> = {
-  'content-security-policy': POLICY,
+  'content-security-policy': CONTENT_SECURITY_POLICY,
   'x-content-type-options': 'nosniff',
   'referrer-policy': 'no-referrer',
   'cross-origin-opener-policy': 'same-origin',
@@ -72,13 +72,13 @@ export async function createConsole(init: ConsoleInit): Promise<ConsoleServer> {
   const guards = createGuards(app, init.sessions, init.hosts);
   app.addHook('onRequest', async (request, reply) => {
     for (const [name, value] of Object.entries(HEADERS)) reply.header(name, value);
-    if (guards.isOwn(request.headers, request.method !== 'GET' && request.method !== 'HEAD')) return;
+    if (guards.isAllowedOrigin(request.headers, request.method !== 'GET' && request.method !== 'HEAD')) return;
     const hint = 'scripts should send a token, which needs no Origin header; allow other host names with --host';
-    refuse(reply, [{ code: 'QUILT_CONSOLE_ORIGIN', message: 'the Host or Origin of this request is not allowed', hint }], 403);
+    sendApiError(reply, [{ code: 'QUILT_CONSOLE_ORIGIN', message: 'the Host or Origin of this request is not allowed', hint }], 403);
   });
-  ownRefusals(app);
+  installErrorHandlers(app);
   const description = (): object => describeApi(API, init.version);
-  register(app, API, { ...init, isSecure: init.tls !== null, description }, guards);
+  registerRoutes(app, API, { ...init, isSecure: init.tls !== null, description }, guards);
   await pageRoutes(app, init, guards);
   const sockets = liveSocket(app, init, guards);
   return {
@@ -107,24 +107,24 @@ async function closeSockets(sockets: WebSocketServer, after: ConsoleInit['after'
 }
 
 /** Converts the errors of Fastify and its plugins to the API's error format. */
-function ownRefusals(app: FastifyInstance): void {
+function installErrorHandlers(app: FastifyInstance): void {
   app.setNotFoundHandler(async (request, reply) => {
     const [path = ''] = request.url.split('?');
-    return refuse(
+    return sendApiError(
       reply,
       [{ code: 'QUILT_CONSOLE_ROUTE', message: `no such route: ${request.method} ${path}`, hint: '/api/v1/openapi.json' }],
       404,
     );
   });
   app.setErrorHandler(async ({ statusCode = 500, message }: FastifyError, _request, reply) => {
-    const status = (statusCode in REFUSED ? statusCode : statusCode < 500 ? 400 : 500) as RefusedStatus;
+    const status = (statusCode in ERROR_STATUSES ? statusCode : statusCode < 500 ? 400 : 500) as ErrorStatus;
     const code = status === 500 ? 'QUILT_CONSOLE_FAULT' : status === 429 ? 'QUILT_CONSOLE_TOO_OFTEN' : 'QUILT_CONSOLE_REQUEST';
-    return refuse(reply, [{ code, message, hint: REFUSED[status] }], status);
+    return sendApiError(reply, [{ code, message, hint: ERROR_STATUSES[status] }], status);
   });
 }
 
-async function pageRoutes(app: FastifyInstance, { pageFolder, nextLink }: ConsoleInit, { visitorOf }: Guards): Promise<void> {
-  app.get('/login', (_request, reply) => reply.type('text/html; charset=utf-8').send(loginPage(nextLink)));
+async function pageRoutes(app: FastifyInstance, { pageFolder, newLinkHint }: ConsoleInit, { visitorOf }: Guards): Promise<void> {
+  app.get('/login', (_request, reply) => reply.type('text/html; charset=utf-8').send(loginPage(newLinkHint)));
   app.get('/login.js', (_request, reply) => reply.type('text/javascript; charset=utf-8').send(LOGIN_SCRIPT));
   app.get('/login.css', (_request, reply) => reply.type('text/css; charset=utf-8').send(LOGIN_STYLE));
   if (!existsSync(pageFolder)) {
@@ -138,18 +138,18 @@ async function pageRoutes(app: FastifyInstance, { pageFolder, nextLink }: Consol
   });
 }
 
-function liveSocket(app: FastifyInstance, { feed, tls }: ConsoleInit, { isOwn, visitorOf }: Guards): WebSocketServer {
+function liveSocket(app: FastifyInstance, { feed, tls }: ConsoleInit, { isAllowedOrigin, visitorOf }: Guards): WebSocketServer {
   // Compression is per socket. On loopback it would dominate the CPU time and gain nothing.
   const perMessageDeflate = tls === null ? false : { threshold: 4096 };
   const sockets = new WebSocketServer({ noServer: true, perMessageDeflate, maxPayload: 1024 });
   app.server.on('upgrade', (request, socket, head) => {
     const { role } = visitorOf(request.headers);
-    const isWanted = request.url === '/api/v1/live' && isOwn(request.headers, true) && role !== null;
-    if (isWanted && sockets.clients.size < WATCHERS_MAX) {
+    const isAllowed = request.url === '/api/v1/live' && isAllowedOrigin(request.headers, true) && role !== null;
+    if (isAllowed && sockets.clients.size < WATCHERS_MAX) {
       sockets.handleUpgrade(request, socket, head, (webSocket) => serveLive(webSocket, feed, role === 'operator'));
       return;
     }
-    const problem = isWanted
+    const problem = isAllowed
       ? ({
           code: 'QUILT_CONSOLE_FULL',
           message: `the limit of ${WATCHERS_MAX} live connections is reached`,
@@ -160,8 +160,8 @@ function liveSocket(app: FastifyInstance, { feed, tls }: ConsoleInit, { isOwn, v
           message: 'no valid session or token, or the Host or Origin is not allowed',
           hint: 'the socket is /api/v1/live',
         } as const);
-    const body = JSON.stringify(refusalOf(problem));
-    const status = isWanted ? '503 Service Unavailable' : '403 Forbidden';
+    const body = JSON.stringify(toErrorResponse(problem));
+    const status = isAllowed ? '503 Service Unavailable' : '403 Forbidden';
     const headers = `content-type: application/json; charset=utf-8\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close`;
     socket.end(`HTTP/1.1 ${status}\r\n${headers}\r\n\r\n${body}`);
   });
@@ -172,7 +172,7 @@ function serveLive(socket: WebSocket, feed: ConsoleInit['feed'], isOperator: boo
   const stop = feed.watch({
     isOperator,
     send(message) {
-      if (socket.readyState !== socket.OPEN || socket.bufferedAmount > BEHIND_BYTES_MAX) return false;
+      if (socket.readyState !== socket.OPEN || socket.bufferedAmount > BUFFERED_BYTES_MAX) return false;
       socket.send(message);
       return true;
     },

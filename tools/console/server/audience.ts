@@ -4,32 +4,32 @@
 import type { LiveTimeline } from '../../../node/runtime/collector.ts';
 import type { LiveMessage } from '../protocol.ts';
 import type { EventFeed, Watcher } from './event-feed.ts';
-import type { KnownRun } from './known-run.ts';
+import type { RunCache } from './known-run.ts';
 
-export interface Audience {
+export interface Broadcaster {
   readonly size: () => number;
   /** Returns a function that removes the watcher. */
   add(watcher: Watcher): () => void;
-  tell(message: LiveMessage): void;
+  broadcast(message: LiveMessage): void;
   /** Sends a serialized message to operators only. */
-  tellOperators(text: string): void;
+  sendToOperators(text: string): void;
   /** Broadcasts a timeline part that was just merged. `isWhole` means that it is the full timeline. */
-  tellTimeline(part: LiveTimeline, isWhole: boolean): void;
+  broadcastTimeline(part: LiveTimeline, isWhole: boolean): void;
   /** Broadcasts new events, with times relative to `t0SwarmMs`. */
-  tellEvents(t0SwarmMs: number): void;
+  broadcastEvents(t0SwarmMs: number): void;
   /** Marks all watchers as needing the full timeline again. */
-  beginAnew(): void;
+  reset(): void;
 }
 
 const timelineText = (timeline: LiveTimeline, isWhole: boolean): string =>
   JSON.stringify({ type: 'timeline', isWhole, ...timeline } satisfies LiveMessage);
 
 /** `away` returns the message for an unreachable swarm, or null if the swarm responds. */
-export function createAudience(known: KnownRun, events: EventFeed, away: () => LiveMessage | null): Audience {
+export function createBroadcaster(known: RunCache, events: EventFeed, away: () => LiveMessage | null): Broadcaster {
   /** A watcher is 'whole' until it has received the full timeline. */
   const watchers = new Map<Watcher, 'whole' | 'new'>();
 
-  const giveWhole = (watcher: Watcher, text: string | null): void => {
+  const sendFullTimeline = (watcher: Watcher, text: string | null): void => {
     if (text !== null && watcher.send(text)) watchers.set(watcher, 'new');
   };
 
@@ -41,21 +41,21 @@ export function createAudience(known: KnownRun, events: EventFeed, away: () => L
       const { state, timeline } = known;
       const report = known.reportMessage();
       if (state !== null) send({ type: 'state', state });
-      giveWhole(watcher, timeline === null ? null : timelineText(timeline, true));
-      events.give(watcher);
+      sendFullTimeline(watcher, timeline === null ? null : timelineText(timeline, true));
+      events.sendAll(watcher);
       if (report !== null) send(report);
       const silence = away();
       if (silence !== null) send(silence);
       return () => void watchers.delete(watcher);
     },
-    tell(message) {
+    broadcast(message) {
       const text = JSON.stringify(message);
       for (const watcher of watchers.keys()) watcher.send(text);
     },
-    tellOperators(text) {
+    sendToOperators(text) {
       for (const watcher of watchers.keys()) if (watcher.isOperator) watcher.send(text);
     },
-    tellTimeline(part, isWhole) {
+    broadcastTimeline(part, isWhole) {
       if (watchers.size === 0) return;
       const partText = timelineText(part, isWhole);
       let wholeText = isWhole ? partText : null;
@@ -64,12 +64,12 @@ export function createAudience(known: KnownRun, events: EventFeed, away: () => L
           if (!watcher.send(partText)) watchers.set(watcher, 'whole');
         } else {
           wholeText ??= timelineText(known.timeline ?? part, true);
-          giveWhole(watcher, wholeText);
+          sendFullTimeline(watcher, wholeText);
         }
       }
     },
-    tellEvents: (t0SwarmMs) => events.send(t0SwarmMs, watchers),
-    beginAnew() {
+    broadcastEvents: (t0SwarmMs) => events.send(t0SwarmMs, watchers),
+    reset() {
       for (const watcher of watchers.keys()) watchers.set(watcher, 'whole');
     },
   };

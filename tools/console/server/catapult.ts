@@ -6,85 +6,85 @@
 import { realpathSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fail, ok, type Problem, type Result } from '../../../node/base/errors.ts';
-import { words } from '../../../node/base/shell-words.ts';
+import { shellJoin } from '../../../node/base/shell-words.ts';
 import { openExtras } from '../../../node/commands/parts/extras.ts';
 import { readScenario } from '../../../node/commands/parts/read-scenario.ts';
-import { type StartedRecord, wordsAgain, wordsBeyondForm } from '../../../node/commands/parts/started.ts';
+import { argsBeyondForm, rerunArgs, type StartRecord } from '../../../node/commands/parts/started.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
 import { writeTotal } from '../../../scenarios/total.ts';
 import { NODES_MAX } from '../bounds.ts';
 import type {
-  AgainView,
+  ActionResponse,
   CloudRow,
-  Done,
-  IsDone,
-  MachinesPlan,
-  MachinesRequest,
+  InstancesPlan,
+  InstancesRequest,
+  OkResponse,
   PlanView,
   ProblemView,
-  StartedView,
+  RerunView,
+  StartedProcessView,
   StartRequest,
-  TotalRequest,
+  TotalLoadRequest,
   WatchRequest,
 } from '../protocol.ts';
-import { type BeyondForm, cloudRows, disagreement, launchWords, planOnMachines, planWords } from './launches.ts';
+import { checkAcceptedCost, cloudRows, type ExtraLaunchOptions, launchArgs, planArgs, planOnInstances } from './launches.ts';
 import { createNewFiles, type NewFiles } from './new-files.ts';
-import { planOf } from './plan-of.ts';
+import { buildPlanView } from './plan-of.ts';
 import { problemView } from './problem-view.ts';
 import { createRunList, type RunList } from './run-list.ts';
 import { createScenarioFolder, type ScenarioFolder } from './scenario-folder.ts';
-import { createStartedRun } from './started-run.ts';
-import { totalIn, totalOf, totalWords } from './total.ts';
+import { createRunProcess } from './started-run.ts';
+import { parseTotalLoadArgs, totalLoadArgs, totalOf } from './total.ts';
 
-const variableWords = (variables: Readonly<Record<string, string>>): string[] =>
+const variableArgs = (variables: Readonly<Record<string, string>>): string[] =>
   Object.entries(variables).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
 
-export interface PlanQuestion {
+export interface PlanInput {
   readonly path: string;
   readonly text: string;
   readonly variables: Readonly<Record<string, string>>;
   readonly nodes: number;
-  readonly machines: MachinesRequest | undefined;
-  readonly total?: TotalRequest | undefined;
+  readonly machines: InstancesRequest | undefined;
+  readonly total?: TotalLoadRequest | undefined;
 }
 
 export interface Catapult extends ScenarioFolder, NewFiles, Pick<RunList, 'runs' | 'folder' | 'summary' | 'timeline'> {
-  plan(question: PlanQuestion): Promise<PlanView>;
+  plan(input: PlanInput): Promise<PlanView>;
   clouds(): Promise<readonly CloudRow[]>;
-  start(request: StartRequest): Promise<Result<Done>>;
+  start(request: StartRequest): Promise<Result<ActionResponse>>;
   /** Returns the arguments with which a stored run was started. */
-  again(id: string): Promise<Result<AgainView>>;
+  rerunInfo(id: string): Promise<Result<RerunView>>;
   /** Repeats a stored run. */
-  startAgain(id: string, agreedUsd: number | undefined): Promise<Result<Done>>;
+  rerun(id: string, agreedUsd: number | undefined): Promise<Result<ActionResponse>>;
   /** Returns the process state of the watched run, or null if it adds nothing to the swarm's state or report. */
-  started(): StartedView | null;
+  started(): StartedProcessView | null;
   /** Returns the process that this console started last, even if a newer run exists, or null if there is none. */
-  startedHere(): StartedView | null;
+  startedHere(): StartedProcessView | null;
   /** Returns the folder of the watched run, or null if it does not exist yet. */
   runFolder(): string | null;
   /** Selects which of two concurrent runs is watched. */
-  watch(run: WatchRequest['run']): Result<IsDone>;
+  watch(run: WatchRequest['run']): Result<OkResponse>;
   isRunning(): boolean;
   /** Sends the equivalent of Ctrl-C to the started process. Returns null if none is running. */
-  interrupt(): Done | null;
+  interrupt(): ActionResponse | null;
 }
 
 const BUSY: Problem = { code: 'QUILT_CONSOLE_BUSY', message: 'a run started by this console is still in progress', hint: 'stop it first' };
-const NOT_OWN: Problem = {
+const NO_OWN_RUN: Problem = {
   code: 'QUILT_NO_RUN',
   message: 'this console has not started a run',
   hint: 'GET /api/v1/run returns the run as soon as there is one',
 };
-const NO_MACHINES: MachinesPlan = { on: [], cost: null, problems: [] };
+const NO_MACHINES: InstancesPlan = { on: [], cost: null, problems: [] };
 
-const startWords = ({ path, variables, nodes, machines, total }: StartRequest): readonly string[] =>
+const startArgs = ({ path, variables, nodes, machines, total }: StartRequest): readonly string[] =>
   machines === undefined
-    ? ['run', path, '-n', String(nodes), ...totalWords(total), ...variableWords(variables)]
-    : ['launch', path, ...launchWords(machines), ...totalWords(total), ...variableWords(variables)];
+    ? ['run', path, '-n', String(nodes), ...totalLoadArgs(total), ...variableArgs(variables)]
+    : ['launch', path, ...launchArgs(machines), ...totalLoadArgs(total), ...variableArgs(variables)];
 
-function requestOf(record: StartedRecord): StartRequest {
+function requestOf(record: StartRecord): StartRequest {
   const { scenario, variables, nodes, verb, on, mix, spotSharePercent, host, maxCostUsd } = record;
-  const total = totalIn(record.words);
+  const total = parseTotalLoadArgs(record.words);
   return {
     path: scenario,
     variables,
@@ -95,7 +95,7 @@ function requestOf(record: StartedRecord): StartRequest {
 }
 
 /** Removes the position of a problem in the lines that the `total` override appended, because the editor does not show them. */
-const inText = (text: string) => {
+const dropPositionBeyond = (text: string) => {
   const lines = text.replace(/\n+$/, '').split('\n').length;
   return (problem: ProblemView): ProblemView => ((problem.line ?? 0) > lines ? { ...problem, line: null, column: null } : problem);
 };
@@ -104,11 +104,14 @@ export function createCatapult(folder: string): Catapult {
   const root = realpathSync(folder);
   const files = createScenarioFolder(root);
   const { started: startOf, ...storedRuns } = createRunList(root);
-  const run = createStartedRun(root);
+  const run = createRunProcess(root);
   const { inside } = files;
 
   /** Returns the cost and the problems of a launch; a local run has neither. Fails if the scenario is invalid. */
-  const weigh = async ({ path, version, variables, machines, total }: StartRequest, beyond?: BeyondForm): Promise<Result<MachinesPlan>> => {
+  const preflight = async (
+    { path, version, variables, machines, total }: StartRequest,
+    beyond?: ExtraLaunchOptions,
+  ): Promise<Result<InstancesPlan>> => {
     const source = files.source(path, version);
     if (!source.ok) return source;
     const extras = await openExtras(beyond?.with ?? []);
@@ -118,24 +121,24 @@ export function createCatapult(folder: string): Catapult {
     if (!read.ok) return read;
     if (machines === undefined) return ok(NO_MACHINES);
     const { scenario } = read.value;
-    return ok((await planOnMachines({ scenario, plan: makePlan(scenario) }, machines, beyond)).machines);
+    return ok((await planOnInstances({ scenario, plan: makePlan(scenario) }, machines, beyond)).machines);
   };
 
   /** `all` is the command name followed by its arguments. */
-  const begin = async (request: StartRequest, all: readonly string[], beyond?: BeyondForm): Promise<Result<Done>> => {
+  const begin = async (request: StartRequest, all: readonly string[], beyond?: ExtraLaunchOptions): Promise<Result<ActionResponse>> => {
     if (run.isRunning()) return fail(BUSY);
-    const weighed = await weigh(request, beyond);
-    if (!weighed.ok) return weighed;
-    const { problems, cost } = weighed.value;
+    const checked = await preflight(request, beyond);
+    if (!checked.ok) return checked;
+    const { problems, cost } = checked.value;
     if (problems.length > 0)
       return fail(...problems.map(({ code, message, hint }) => ({ code: code as Problem['code'], message, hint: hint ?? '' })));
-    const refused = cost === null ? null : disagreement(cost, request.agreedUsd);
+    const refused = cost === null ? null : checkAcceptedCost(cost, request.agreedUsd);
     if (refused !== null) return fail(refused);
     // Another request may have started a run in the meantime.
     if (run.isRunning()) return fail(BUSY);
     const [verb = 'run', ...rest] = all;
     const agreed = verb === 'launch' ? ['--yes'] : [];
-    const command = words('quilt-swarm', ...all, ...agreed);
+    const command = shellJoin('quilt-swarm', ...all, ...agreed);
     run.start(verb === 'launch' ? 'launch' : 'run', [...rest, ...agreed, '--quiet'], command);
     return ok({ command });
   };
@@ -149,50 +152,50 @@ export function createCatapult(folder: string): Catapult {
     startedHere: run.view,
     runFolder: run.runFolder,
     isRunning: run.isRunning,
-    watch: (which) => (run.watch(which) ? ok({ ok: true }) : fail(NOT_OWN)),
+    watch: (which) => (run.watch(which) ? ok({ ok: true }) : fail(NO_OWN_RUN)),
     async plan({ path, text: written, variables, nodes, machines, total }) {
-      const where = machines === undefined ? ['-n', String(nodes)] : planWords(machines);
-      const command = words('quilt-swarm', 'plan', path, ...where, ...totalWords(total), ...variableWords(variables));
-      const start = words('quilt-swarm', ...startWords({ path, variables, nodes, machines, total }));
+      const where = machines === undefined ? ['-n', String(nodes)] : planArgs(machines);
+      const command = shellJoin('quilt-swarm', 'plan', path, ...where, ...totalLoadArgs(total), ...variableArgs(variables));
+      const start = shellJoin('quilt-swarm', ...startArgs({ path, variables, nodes, machines, total }));
       const text = writeTotal(written, totalOf(total));
       const real = inside(path) ?? join(root, 'scenario.yaml');
       const read = await readScenario({ text, file: path, folder: dirname(real), variables });
-      if (!read.ok) return { ok: false, problems: read.problems.map(problemView).map(inText(written)), command };
-      return planOf({ scenario: read.value.scenario, text, nodes, machines, command, start });
+      if (!read.ok) return { ok: false, problems: read.problems.map(problemView).map(dropPositionBeyond(written)), command };
+      return buildPlanView({ scenario: read.value.scenario, text, nodes, machines, command, start });
     },
     start(request) {
       const real = inside(request.path);
       const path = real === null ? request.path : relative(root, real);
-      return begin({ ...request, path }, startWords({ ...request, path }));
+      return begin({ ...request, path }, startArgs({ ...request, path }));
     },
-    async again(id) {
+    async rerunInfo(id) {
       const kept = startOf(id);
       if (!kept.ok) return kept;
       const { record, text } = kept.value;
       const real = inside(record.scenario);
       const request = { ...requestOf(record), path: real === null ? record.scenario : relative(root, real) };
       const now = files.read(request.path);
-      const weighed = await weigh(request, record);
-      const problems = weighed.ok ? weighed.value.problems : weighed.problems.map(problemView);
+      const checked = await preflight(request, record);
+      const problems = checked.ok ? checked.value.problems : checked.problems.map(problemView);
       return ok({
-        command: words('quilt-swarm', ...wordsAgain(record)),
+        command: shellJoin('quilt-swarm', ...rerunArgs(record)),
         request,
-        more: wordsBeyondForm(record),
+        more: argsBeyondForm(record),
         problems,
         isChanged: !now.ok || (text !== null && now.value !== text),
-        cost: weighed.ok ? weighed.value.cost : null,
+        cost: checked.ok ? checked.value.cost : null,
       });
     },
-    async startAgain(id, agreedUsd) {
+    async rerun(id, agreedUsd) {
       const kept = startOf(id);
       if (!kept.ok) return kept;
       const { record } = kept.value;
       const request = requestOf(record);
-      return begin(agreedUsd === undefined ? request : { ...request, agreedUsd }, wordsAgain(record), record);
+      return begin(agreedUsd === undefined ? request : { ...request, agreedUsd }, rerunArgs(record), record);
     },
     interrupt() {
       const pid = run.interrupt();
-      return pid === null ? null : { command: words('kill', '-INT', String(pid)) };
+      return pid === null ? null : { command: shellJoin('kill', '-INT', String(pid)) };
     },
   };
 }

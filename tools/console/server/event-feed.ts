@@ -14,21 +14,21 @@ export interface Watcher {
 
 export interface EventFeed {
   /** Adds a node's notes, ignoring duplicates. A different run ID clears the log first. */
-  take(heard: { readonly node: string; readonly notes: readonly EventNote[]; readonly runId?: string | null }): void;
+  add(received: { readonly node: string; readonly notes: readonly EventNote[]; readonly runId?: string | null }): void;
   /** Sends pending events to the given watchers, and forgets all others. */
   send(t0SwarmMs: number, watchers: ReadonlyMap<Watcher, unknown>): void;
   /** Sends all events broadcast so far to a new watcher. */
-  give(watcher: Watcher): void;
+  sendAll(watcher: Watcher): void;
   clear(): void;
 }
 
 /** T0 varies between responses by the clock differences in the swarm. Smaller changes than this are ignored. */
-const T0_SAME_MS = 500;
+const T0_TOLERANCE_MS = 500;
 
 export function createEventFeed(): EventFeed {
   const log = createEventLog();
   /** The watchers that have all events up to `count`. */
-  const told = new Set<Watcher>();
+  const upToDate = new Set<Watcher>();
   let count = 0;
   let version = 0;
   let t0Ms = 0;
@@ -42,29 +42,29 @@ export function createEventFeed(): EventFeed {
 
   return {
     clear,
-    take({ node, notes, runId = null }) {
+    add({ node, notes, runId = null }) {
       if (runId !== null && run !== null && runId !== run) clear();
       run = runId ?? run;
-      log.take(node, notes);
+      log.add(node, notes);
     },
-    give(watcher) {
-      if (count > 0 && log.version === version && watcher.send(message(true))) told.add(watcher);
+    sendAll(watcher) {
+      if (count > 0 && log.version === version && watcher.send(message(true))) upToDate.add(watcher);
     },
     send(t0SwarmMs, watchers) {
-      if (log.version !== version || Math.abs(t0SwarmMs - t0Ms) > T0_SAME_MS) {
+      if (log.version !== version || Math.abs(t0SwarmMs - t0Ms) > T0_TOLERANCE_MS) {
         [count, version, t0Ms] = [0, log.version, t0SwarmMs];
-        told.clear();
+        upToDate.clear();
       }
       // Pages clear the events of a previous run themselves.
       if (log.count === 0) return;
-      for (const watcher of told) if (!watchers.has(watcher)) told.delete(watcher);
+      for (const watcher of upToDate) if (!watchers.has(watcher)) upToDate.delete(watcher);
       const fresh = log.count > count ? message(false) : null;
       let whole: string | null = null;
       for (const watcher of watchers.keys()) {
-        if (!told.has(watcher)) {
+        if (!upToDate.has(watcher)) {
           whole ??= message(true);
-          if (watcher.send(whole)) told.add(watcher);
-        } else if (fresh !== null && !watcher.send(fresh)) told.delete(watcher);
+          if (watcher.send(whole)) upToDate.add(watcher);
+        } else if (fresh !== null && !watcher.send(fresh)) upToDate.delete(watcher);
       }
       count = log.count;
     },

@@ -8,7 +8,7 @@ import type { EventRow } from '../protocol.ts';
 
 export interface EventLog {
   /** Adds a node's notes, ignoring duplicates. */
-  take(node: string, notes: readonly EventNote[]): void;
+  add(node: string, notes: readonly EventNote[]): void;
   /** Returns the rows from index `from`, oldest first, with times relative to `t0SwarmMs`. */
   rows(t0SwarmMs: number, from?: number): EventRow[];
   /** Number of notes so far, including dropped ones. */
@@ -19,7 +19,7 @@ export interface EventLog {
 }
 
 /** Notes with the same text within this time are duplicates from different nodes. */
-const SAME_MS = 5000;
+const DUPLICATE_WINDOW_MS = 5000;
 
 export function createEventLog(): EventLog {
   let notes: EventNote[] = [];
@@ -30,8 +30,8 @@ export function createEventLog(): EventLog {
   /** After a change of the source node, older notes than this are ignored. */
   let sinceSwarmMs = Number.NEGATIVE_INFINITY;
 
-  const isTold = ({ text, atSwarmMs }: EventNote): boolean =>
-    notes.some((note) => note.text === text && Math.abs(note.atSwarmMs - atSwarmMs) < SAME_MS);
+  const isDuplicate = ({ text, atSwarmMs }: EventNote): boolean =>
+    notes.some((note) => note.text === text && Math.abs(note.atSwarmMs - atSwarmMs) < DUPLICATE_WINDOW_MS);
 
   const add = (fresh: readonly EventNote[]): void => {
     const isInOrder = (notes.at(-1)?.number ?? 0) < (fresh[0]?.number ?? 0);
@@ -50,16 +50,16 @@ export function createEventLog(): EventLog {
     get version() {
       return version;
     },
-    take(node, heard) {
+    add(node, received) {
       if (node !== source) {
         source = node;
         seen.clear();
-        sinceSwarmMs = (notes.at(-1)?.atSwarmMs ?? Number.NEGATIVE_INFINITY) - SAME_MS;
+        sinceSwarmMs = (notes.at(-1)?.atSwarmMs ?? Number.NEGATIVE_INFINITY) - DUPLICATE_WINDOW_MS;
       }
-      const fresh = heard.filter((note) => !seen.has(note.number) && note.atSwarmMs > sinceSwarmMs);
-      for (const { number } of heard) seen.add(number);
-      const untold = Number.isFinite(sinceSwarmMs) ? fresh.filter((note) => !isTold(note)) : fresh;
-      if (untold.length > 0) add(untold);
+      const fresh = received.filter((note) => !seen.has(note.number) && note.atSwarmMs > sinceSwarmMs);
+      for (const { number } of received) seen.add(number);
+      const unique = Number.isFinite(sinceSwarmMs) ? fresh.filter((note) => !isDuplicate(note)) : fresh;
+      if (unique.length > 0) add(unique);
     },
     rows: (t0SwarmMs, from = 0) =>
       notes.slice(Math.max(0, from - dropped)).map(({ atSwarmMs, level, text, kind, spans }) => ({

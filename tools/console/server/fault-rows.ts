@@ -1,15 +1,15 @@
 // Converts fault injections and fault types to API rows, with times relative to T0 and the same texts as in the terminal.
 
 import { exampleText } from '../../../node/commands/parts/fault-orders.ts';
-import { byUrgency, deedText, stateOfPlay } from '../../../node/commands/parts/play-view.ts';
+import { byUrgency, hostResultText, stateOfInjection } from '../../../node/commands/parts/play-view.ts';
 import type { FaultType } from '../../../node/faults/fault.ts';
-import type { Play } from '../../../node/goblin/types.ts';
+import type { Injection } from '../../../node/goblin/types.ts';
 import type { FaultRow, FaultTypeRow } from '../protocol.ts';
 
 /** Maximum number of hosts per fault, to keep the once-per-second state small. */
 const HOSTS_MAX = 12;
 
-export function faultRowOf(play: Play, t0SwarmMs: number): FaultRow {
+export function faultRowOf(play: Injection, t0SwarmMs: number): FaultRow {
   const { id, name, type, text, isByHand, round, dueSwarmMs, forMs, skipped, settled } = play;
   const hosts = byUrgency(play.hosts).slice(0, HOSTS_MAX);
   return {
@@ -23,10 +23,10 @@ export function faultRowOf(play: Play, t0SwarmMs: number): FaultRow {
     where: play.where ?? '',
     atMs: dueSwarmMs === null ? null : dueSwarmMs - t0SwarmMs,
     forMs,
-    state: stateOfPlay(play),
+    state: stateOfInjection(play),
     isSteady: settled?.isSteady ?? null,
     why: skipped?.why ?? settled?.why ?? '',
-    hosts: hosts.map((host) => ({ name: host.name, state: host.state, text: deedText(host, forMs === 0), commands: host.commands })),
+    hosts: hosts.map((host) => ({ name: host.name, state: host.state, text: hostResultText(host, forMs === 0), commands: host.commands })),
     hostsLeftOut: play.hosts.length - hosts.length,
   };
 }
@@ -35,7 +35,7 @@ export const typeRowOf = (type: FaultType): FaultTypeRow => ({
   type: type.type,
   summary: type.summary,
   example: exampleText(type),
-  isMoment: type.isMoment?.(type.options.parse(type.example)) === true,
+  isMoment: type.isInstantaneous?.(type.options.parse(type.example)) === true,
   isPlaced: type.actor === 'coordinator' || (type.actor === 'scout' && type.where !== undefined),
   needsScout: type.actor === 'scout',
 });

@@ -7,25 +7,25 @@ import { named } from '../../../node/report/schemas/builders.ts';
 import { summarySchema } from '../../../node/report/schemas/summary.ts';
 import { FILE_BYTES_MAX } from '../bounds.ts';
 import {
-  addedView,
-  fileRequest,
-  newRequest,
-  planRequest,
-  planView,
-  runId,
-  runRows,
-  saveRequest,
-  scenarioPath,
-  scenarioRows,
-  startedRun,
-  startRequest,
+  addedFilesViewSchema,
+  fileRequestSchema,
+  newScenarioRequestSchema,
+  planRequestSchema,
+  planViewSchema,
+  runIdParamsSchema,
+  runRowsSchema,
+  saveRequestSchema,
+  scenarioPathSchema,
+  scenarioRowsSchema,
+  startedRunSchema,
+  startRequestSchema,
 } from '../schemas/folder.ts';
-import { runBySecond } from '../schemas/live.ts';
-import { done, isDone, watchRequest } from '../schemas/session.ts';
+import { runTimelineSchema } from '../schemas/live.ts';
+import { actionResponseSchema, okResponseSchema, watchRequestSchema } from '../schemas/session.ts';
 import type { Catapult } from './catapult.ts';
 import { lastStarted } from './last-started.ts';
-import { type ApiContext, type RouteRow, route } from './route.ts';
-import { versionOf } from './scenario-folder.ts';
+import { type ApiContext, type ApiRoute, route } from './route.ts';
+import { scenarioEtag } from './scenario-folder.ts';
 
 /** The largest file in Base64, plus the surrounding JSON. */
 const FILE_BODY_BYTES_MAX = Math.ceil((FILE_BYTES_MAX * 4) / 3) + 16 * 1024;
@@ -37,36 +37,36 @@ const NO_FOLDER = fail({
 });
 
 /** Calls `use` with the Catapult backend, or fails if the console has none. */
-export function inFolder<T>(
+export function withCatapult<T>(
   { catapult }: ApiContext,
   use: (catapult: Catapult) => Result<T> | Promise<Result<T>>,
 ): Result<T> | Promise<Result<T>> {
   return catapult === null ? NO_FOLDER : use(catapult);
 }
 
-export const folderRoutes: readonly RouteRow[] = [
+export const folderRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/api/v1/scenarios',
     role: 'reader',
-    refused: [409],
+    errorStatuses: [409],
     summary: "lists the scenarios in the console's folder",
-    answers: scenarioRows,
-    handle: (_asked, context) => inFolder(context, (catapult) => ok(catapult.scenarios())),
+    answers: scenarioRowsSchema,
+    handle: (_request, context) => withCatapult(context, (catapult) => ok(catapult.scenarios())),
   }),
   route({
     method: 'get',
     path: '/api/v1/scenario',
     role: 'reader',
-    refused: [404, 409],
+    errorStatuses: [404, 409],
     media: 'text/plain',
     summary: 'returns the text of a scenario',
-    query: z.strictObject({ path: scenarioPath }),
+    query: z.strictObject({ path: scenarioPathSchema }),
     answers: named('ScenarioText', 'YAML.', z.string()),
     handle: ({ query: { path }, reply }, context) =>
-      inFolder(context, (catapult) => {
+      withCatapult(context, (catapult) => {
         const text = catapult.read(path);
-        if (text.ok) reply.header('etag', versionOf(text.value));
+        if (text.ok) reply.header('etag', scenarioEtag(text.value));
         return text;
       }),
   }),
@@ -74,14 +74,14 @@ export const folderRoutes: readonly RouteRow[] = [
     method: 'put',
     path: '/api/v1/scenario',
     role: 'operator',
-    refused: [404, 409],
+    errorStatuses: [404, 409],
     summary: 'saves a scenario',
-    body: saveRequest,
-    answers: done,
+    body: saveRequestSchema,
+    answers: actionResponseSchema,
     handle: ({ body: { path, text, version }, reply }, context) =>
-      inFolder(context, (catapult) => {
+      withCatapult(context, (catapult) => {
         const saved = catapult.save(path, text, version);
-        if (saved.ok) reply.header('etag', versionOf(text));
+        if (saved.ok) reply.header('etag', scenarioEtag(text));
         return saved;
       }),
   }),
@@ -89,52 +89,52 @@ export const folderRoutes: readonly RouteRow[] = [
     method: 'post',
     path: '/api/v1/scenarios',
     role: 'operator',
-    refused: [409],
+    errorStatuses: [409],
     summary: 'creates a scenario for an http, ws, sip or h323 URL',
-    body: newRequest,
-    answers: addedView,
-    handle: ({ body }, context) => inFolder(context, (catapult) => catapult.make(body)),
+    body: newScenarioRequestSchema,
+    answers: addedFilesViewSchema,
+    handle: ({ body }, context) => withCatapult(context, (catapult) => catapult.createScenario(body)),
   }),
   route({
     method: 'post',
     path: '/api/v1/files',
     role: 'operator',
-    refused: [409],
+    errorStatuses: [409],
     bodyBytesMax: FILE_BODY_BYTES_MAX,
     summary: 'adds a scenario, a data table or a file from another tool to the folder',
-    body: fileRequest,
-    answers: addedView,
-    handle: ({ body }, context) => inFolder(context, (catapult) => catapult.take(body)),
+    body: fileRequestSchema,
+    answers: addedFilesViewSchema,
+    handle: ({ body }, context) => withCatapult(context, (catapult) => catapult.addFile(body)),
   }),
   route({
     method: 'post',
     path: '/api/v1/plan',
     role: 'reader',
-    refused: [409],
+    errorStatuses: [409],
     summary: 'returns the plan of a scenario, or its problems',
-    body: planRequest,
-    answers: planView,
-    handle: ({ body }, context) => inFolder(context, async (catapult) => ok(await catapult.plan({ ...body, machines: body.machines }))),
+    body: planRequestSchema,
+    answers: planViewSchema,
+    handle: ({ body }, context) => withCatapult(context, async (catapult) => ok(await catapult.plan({ ...body, machines: body.machines }))),
   }),
   route({
     method: 'get',
     path: '/api/v1/runs',
     role: 'reader',
-    refused: [409],
+    errorStatuses: [409],
     summary: "lists the runs in the console's folder, newest first",
-    answers: runRows,
-    handle: (_asked, context) => inFolder(context, (catapult) => ok(catapult.runs())),
+    answers: runRowsSchema,
+    handle: (_request, context) => withCatapult(context, (catapult) => ok(catapult.runs())),
   }),
   route({
     method: 'post',
     path: '/api/v1/runs',
     role: 'operator',
-    refused: [404, 409],
+    errorStatuses: [404, 409],
     summary: 'starts a scenario on local nodes or cloud instances, and watches the run',
-    body: startRequest,
-    answers: done,
+    body: startRequestSchema,
+    answers: actionResponseSchema,
     handle: ({ body }, context) =>
-      inFolder(context, async (catapult) => {
+      withCatapult(context, async (catapult) => {
         const started = await catapult.start(body);
         if (started.ok) context.onStarted();
         return started;
@@ -144,21 +144,21 @@ export const folderRoutes: readonly RouteRow[] = [
     method: 'get',
     path: '/api/v1/run',
     role: 'reader',
-    refused: [409],
+    errorStatuses: [409],
     summary: 'returns the state and outcome of the run that this console started last',
-    answers: startedRun,
-    handle: ({ visitor }, context) => inFolder(context, (catapult) => ok(lastStarted(catapult, visitor.role === 'operator'))),
+    answers: startedRunSchema,
+    handle: ({ visitor }, context) => withCatapult(context, (catapult) => ok(lastStarted(catapult, visitor.role === 'operator'))),
   }),
   route({
     method: 'post',
     path: '/api/v1/watch',
     role: 'operator',
-    refused: [409],
+    errorStatuses: [409],
     summary: 'selects which of two concurrent runs to watch: the one that this console started, or the newest',
-    body: watchRequest,
-    answers: isDone,
+    body: watchRequestSchema,
+    answers: okResponseSchema,
     handle: ({ body: { run } }, context) =>
-      inFolder(context, (catapult) => {
+      withCatapult(context, (catapult) => {
         const watched = catapult.watch(run);
         if (watched.ok) context.onStarted();
         return watched;
@@ -168,20 +168,20 @@ export const folderRoutes: readonly RouteRow[] = [
     method: 'get',
     path: '/api/v1/runs/{id}/summary',
     role: 'reader',
-    refused: [404, 409],
+    errorStatuses: [404, 409],
     summary: 'returns the summary of a stored run',
-    params: runId,
+    params: runIdParamsSchema,
     answers: summarySchema,
-    handle: ({ params: { id } }, context) => inFolder(context, (catapult) => catapult.summary(id)),
+    handle: ({ params: { id } }, context) => withCatapult(context, (catapult) => catapult.summary(id)),
   }),
   route({
     method: 'get',
     path: '/api/v1/runs/{id}/timeline',
     role: 'reader',
-    refused: [404, 409],
+    errorStatuses: [404, 409],
     summary: 'returns the timeline of a stored run',
-    params: runId,
-    answers: runBySecond,
-    handle: ({ params: { id } }, context) => inFolder(context, (catapult) => catapult.timeline(id)),
+    params: runIdParamsSchema,
+    answers: runTimelineSchema,
+    handle: ({ params: { id } }, context) => withCatapult(context, (catapult) => catapult.timeline(id)),
   }),
 ];

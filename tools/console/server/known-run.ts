@@ -3,18 +3,18 @@
 
 import type { LiveTimeline, RunReport } from '../../../node/runtime/collector.ts';
 import type { StatusView } from '../../../node/runtime/node-status.ts';
-import { isMoreComplete, isWhole } from '../completeness.ts';
-import type { AwayMessage, LiveMessage, LiveState } from '../protocol.ts';
+import { coversWholeSwarm, isMoreComplete } from '../completeness.ts';
+import type { LiveMessage, LiveState, UnreachableMessage } from '../protocol.ts';
 import { mergeTimeline } from './merge-timeline.ts';
-import { stateOf } from './state.ts';
+import { liveStateOf } from './state.ts';
 
-export interface KnownRun {
+export interface RunCache {
   /** Stores a status. Returns false, after clearing the cache, if it belongs to a different run. */
-  hear(status: StatusView, wallMs: number, isOneMachine: boolean): boolean;
+  setStatus(status: StatusView, wallMs: number, isOneMachine: boolean): boolean;
   /** Merges a timeline part, or replaces the timeline if `isWhole` is true. */
   add(part: LiveTimeline, isWhole: boolean): void;
   /** Stores a report. Returns false if it belongs to another run or is no more complete than the cached one. */
-  conclude(report: RunReport, isOneMachine: boolean): boolean;
+  setReport(report: RunReport, isOneMachine: boolean): boolean;
   /** Returns the report as a live message, or null if there is none. */
   reportMessage(): LiveMessage | null;
   readonly swarmId: string | null;
@@ -22,21 +22,21 @@ export interface KnownRun {
   readonly report: RunReport | null;
   readonly timeline: LiveTimeline | null;
   /** Returns whether a more complete report may still arrive. */
-  isWanting(): boolean;
+  needsReport(): boolean;
   /** Returns whether the run has a report or was ending at its last status. */
   isEnding(): boolean;
   /** Builds the message for an unreachable swarm. `isStarted` means that a started process is still running. */
-  awayMessage(why: string, isStarted: boolean): AwayMessage;
-  forget(): void;
+  unreachableMessage(why: string, isStarted: boolean): UnreachableMessage;
+  clear(): void;
 }
 
-export function createKnownRun(): KnownRun {
+export function createRunCache(): RunCache {
   let swarmId: string | null = null;
   let state: LiveState | null = null;
   let report: RunReport | null = null;
   let timeline: LiveTimeline | null = null;
   let isOfOneMachine = false;
-  const forget = (): void => {
+  const clear = (): void => {
     swarmId = null;
     state = null;
     report = null;
@@ -44,23 +44,23 @@ export function createKnownRun(): KnownRun {
   };
   const isEnding = (): boolean => report !== null || state?.board.phase === 'draining' || state?.board.phase === 'sealed';
   return {
-    hear(status, wallMs, isOneMachine) {
+    setStatus(status, wallMs, isOneMachine) {
       const before = state?.runId ?? report?.summary.run.runId ?? null;
       const isSame = before === null || before === status.runId;
-      if (!isSame) forget();
+      if (!isSame) clear();
       swarmId = status.swarmId;
-      state = stateOf(status, wallMs, isOneMachine);
+      state = liveStateOf(status, wallMs, isOneMachine);
       return isSame;
     },
     add(part, isWhole) {
       if (isWhole || timeline === null) timeline = part;
       else mergeTimeline(timeline, part);
     },
-    conclude(told, isOneMachine) {
+    setReport(received, isOneMachine) {
       const runId = state?.runId ?? null;
-      const isOther = runId !== null && runId !== told.summary.run.runId;
-      if (isOther || (report !== null && !isMoreComplete(told.summary, report.summary))) return false;
-      report = told;
+      const isOther = runId !== null && runId !== received.summary.run.runId;
+      if (isOther || (report !== null && !isMoreComplete(received.summary, report.summary))) return false;
+      report = received;
       isOfOneMachine = isOneMachine;
       return true;
     },
@@ -78,14 +78,14 @@ export function createKnownRun(): KnownRun {
       return timeline;
     },
     isEnding,
-    isWanting: () => report === null || !isWhole(report.summary),
-    awayMessage: (message, isStarted) => ({
+    needsReport: () => report === null || !coversWholeSwarm(report.summary),
+    unreachableMessage: (message, isStarted) => ({
       type: 'away',
       message,
       heardWallMs: state?.atWallMs ?? null,
       isOver: isEnding(),
       isForming: isStarted && state === null && report === null,
     }),
-    forget,
+    clear,
   };
 }

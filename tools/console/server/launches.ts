@@ -3,22 +3,22 @@
 // twice a minute.
 
 import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
-import { refusedByCost } from '../../../bootstrap/prices.ts';
+import { checkCostLimit } from '../../../bootstrap/prices.ts';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import type { Problem } from '../../../node/base/errors.ts';
 import { openClouds } from '../../../node/commands/parts/clouds.ts';
 import { costLines, costOfLaunch, type LaunchCost, type LaunchedPlan } from '../../../node/commands/parts/launch-cost.ts';
-import { committeeOf, isFar, type LayoutFlags } from '../../../node/commands/parts/launch-layout.ts';
+import { committeeOf, hasRemoteInstances, type LayoutFlags } from '../../../node/commands/parts/launch-layout.ts';
 import { NO_HOST } from '../../../node/commands/parts/launch-orders.ts';
-import { type MachineFlags, wordsOf } from '../../../node/commands/parts/machine-mix.ts';
-import { type PlacedPlan, placeOnMachines } from '../../../node/commands/parts/placed-plan.ts';
+import { formatOnFlags, type InstanceFlags } from '../../../node/commands/parts/machine-mix.ts';
+import { type PlacedPlan, placeOnInstances } from '../../../node/commands/parts/placed-plan.ts';
 import { currentPrices } from '../../../node/commands/parts/price-tables.ts';
 import { cloudFiles, loadCloudType } from '../../../node/runtime/cloud-registry.ts';
-import type { CloudRow, CostView, MachinesPlan, MachinesRequest, VendorCost } from '../protocol.ts';
+import type { CloudRow, CostView, InstancesPlan, InstancesRequest, ProviderCost } from '../protocol.ts';
 import { problemView } from './problem-view.ts';
 
 /** How long a credentials check is cached. */
-const KNOWN_MS = 30_000;
+const CACHE_MS = 30_000;
 const NAMES_MAX = 64;
 
 /** Cached, because looking for credentials may wait for a metadata server to time out. */
@@ -30,7 +30,7 @@ function problemsOfCloud(name: string): Promise<readonly Problem[]> {
   const problems = openClouds([name]).then((clouds) => (clouds.ok ? [] : clouds.problems));
   // Limit the cache, because the names are user input.
   if (opened.size >= NAMES_MAX) opened.clear();
-  opened.set(name, { untilMs: monotonicNowMs() + KNOWN_MS, problems });
+  opened.set(name, { untilMs: monotonicNowMs() + CACHE_MS, problems });
   return problems;
 }
 
@@ -60,7 +60,7 @@ export async function cloudRows(): Promise<readonly CloudRow[]> {
 }
 
 /** Launch options that the form has no field for, but that affect the plan or its cost. */
-export interface BeyondForm {
+export interface ExtraLaunchOptions {
   readonly with: readonly string[];
   readonly machinesMax: number;
   readonly seedOn: readonly string[];
@@ -68,7 +68,7 @@ export interface BeyondForm {
   /** The command line, for flags that the start record has no field for. */
   readonly words: readonly string[];
 }
-const NOTHING_BEYOND: BeyondForm = { with: [], machinesMax: INSTANCES_MAX, seedOn: [], reserveAddresses: false, words: [] };
+const NO_EXTRA_OPTIONS: ExtraLaunchOptions = { with: [], machinesMax: INSTANCES_MAX, seedOn: [], reserveAddresses: false, words: [] };
 
 function committeeIn(words: readonly string[]): number | undefined {
   const size = /(?:^|\n)--committee[=\n](\d)(?:\n|$)/.exec(words.join('\n'))?.[1];
@@ -76,9 +76,9 @@ function committeeIn(words: readonly string[]): number | undefined {
 }
 
 const flagsOf = (
-  { on, mix, spotSharePercent, host }: MachinesRequest,
-  { machinesMax, reserveAddresses, seedOn, words }: BeyondForm,
-): MachineFlags & LayoutFlags => ({
+  { on, mix, spotSharePercent, host }: InstancesRequest,
+  { machinesMax, reserveAddresses, seedOn, words }: ExtraLaunchOptions,
+): InstanceFlags & LayoutFlags => ({
   committee: committeeIn(words),
   seedOn,
   host: host ?? undefined,
@@ -90,20 +90,20 @@ const flagsOf = (
 });
 
 /** Returns the arguments that `plan` and `launch` share. */
-export function planWords({ on, mix, spotSharePercent }: MachinesRequest): readonly string[] {
+export function planArgs({ on, mix, spotSharePercent }: InstancesRequest): readonly string[] {
   const share = mix.length > 0 && spotSharePercent > 0 ? ['--spot-percent', String(spotSharePercent)] : [];
   return [...on.flatMap((word) => ['--on', word]), ...mix.flatMap((place) => ['--mix', place]), ...share];
 }
 
-export const launchWords = (machines: MachinesRequest): readonly string[] => [
-  ...planWords(machines),
+export const launchArgs = (machines: InstancesRequest): readonly string[] => [
+  ...planArgs(machines),
   ...(machines.host === null ? [] : ['--host', machines.host]),
   ...(machines.maxCostUsd === null ? [] : ['--max-cost', String(machines.maxCostUsd)]),
 ];
 
 export function costView(cost: LaunchCost): CostView {
   const { estimate, usdPerHour, runMs } = cost;
-  const vendors = [...Map.groupBy(estimate.lines, ({ cloud }) => cloud)].map(([cloud, lines]): VendorCost => {
+  const vendors = [...Map.groupBy(estimate.lines, ({ cloud }) => cloud)].map(([cloud, lines]): ProviderCost => {
     const sum = (of: (line: (typeof lines)[number]) => number): number => lines.reduce((total, line) => total + of(line), 0);
     const parts = { machinesUsd: sum((line) => line.machinesUsd + line.disksUsd), addressesUsd: sum((line) => line.addressesUsd) };
     const trafficUsd = sum((line) => line.egressUsd);
@@ -116,24 +116,24 @@ export function costView(cost: LaunchCost): CostView {
 
 export interface InstancePlan {
   readonly placed: PlacedPlan | null;
-  readonly machines: MachinesPlan;
+  readonly machines: InstancesPlan;
 }
 
 /** Places the load on the instances, and returns the cost and all problems that `launch` detects before it contacts a provider. */
-export async function planOnMachines(planned: LaunchedPlan, machines: MachinesRequest, beyond = NOTHING_BEYOND): Promise<InstancePlan> {
-  const placed = await placeOnMachines(planned, flagsOf(machines, beyond));
+export async function planOnInstances(planned: LaunchedPlan, machines: InstancesRequest, extra = NO_EXTRA_OPTIONS): Promise<InstancePlan> {
+  const placed = await placeOnInstances(planned, flagsOf(machines, extra));
   if (!placed.ok) return { placed: null, machines: { on: [], cost: null, problems: placed.problems.map(problemView) } };
   const all = placed.value.layout?.requests ?? [];
-  const cost = costOfLaunch(planned, all, beyond.reserveAddresses, { maxCostUsd: machines.maxCostUsd ?? undefined });
+  const cost = costOfLaunch(planned, all, extra.reserveAddresses, { maxCostUsd: machines.maxCostUsd ?? undefined });
   const problems = (await Promise.all([...new Set(all.map(({ cloud }) => cloud))].map(problemsOfCloud))).flat();
-  if (isFar(all) && machines.host === null && committeeOf(all).length === 0) problems.push(NO_HOST);
-  if (machines.maxCostUsd !== null) problems.push(...refusedByCost(cost.estimate, machines.maxCostUsd));
-  const on = placed.value.machines.map((request) => wordsOf([request]).replace(/^--on /, ''));
+  if (hasRemoteInstances(all) && machines.host === null && committeeOf(all).length === 0) problems.push(NO_HOST);
+  if (machines.maxCostUsd !== null) problems.push(...checkCostLimit(cost.estimate, machines.maxCostUsd));
+  const on = placed.value.machines.map((request) => formatOnFlags([request]).replace(/^--on /, ''));
   return { placed: placed.value, machines: { on, cost: costView(cost), problems: problems.map(problemView) } };
 }
 
 /** Returns a problem unless the launch is free or costs no more than the user accepted. */
-export function disagreement(cost: CostView, agreedUsd: number | undefined): Problem | null {
+export function checkAcceptedCost(cost: CostView, agreedUsd: number | undefined): Problem | null {
   const isFree = cost.totalUsd === 0 && cost.missing.length === 0;
   if (isFree || (agreedUsd !== undefined && cost.totalUsd <= agreedUsd + 1e-6)) return null;
   const about = cost.missing.length > 0 ? 'an unknown amount' : `about ${cost.totalUsd.toFixed(4)} USD`;

@@ -7,14 +7,14 @@ import { basename, dirname, extname, join, relative } from 'node:path';
 import { parse } from 'yaml';
 import { decodeText } from '../../../node/base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../../node/base/errors.ts';
-import { words } from '../../../node/base/shell-words.ts';
+import { shellJoin } from '../../../node/base/shell-words.ts';
 import { tablesIn } from '../../../node/commands/parts/import-source.ts';
 import { readScenario } from '../../../node/commands/parts/read-scenario.ts';
 import { importScenario } from '../../../scenarios/import-scenario.ts';
 import { isAddress, quickScenario } from '../../../scenarios/quick.ts';
 import { readTable } from '../../../scenarios/read-table.ts';
 import { writeTotal } from '../../../scenarios/total.ts';
-import type { AddedView, FileRequest, NewRequest } from '../protocol.ts';
+import type { AddedFilesView, FileRequest, NewScenarioRequest } from '../protocol.ts';
 import { SCENARIO_LENGTH_MAX } from '../schemas/folder.ts';
 import { BAD_REQUEST } from './refusal.ts';
 import type { ScenarioFolder } from './scenario-folder.ts';
@@ -22,9 +22,9 @@ import { totalOf } from './total.ts';
 
 export interface NewFiles {
   /** Creates a scenario for a URL. */
-  make(request: NewRequest): Promise<Result<AddedView>>;
+  createScenario(request: NewScenarioRequest): Promise<Result<AddedFilesView>>;
   /** Adds an uploaded file. */
-  take(request: FileRequest): Result<AddedView>;
+  addFile(request: FileRequest): Result<AddedFilesView>;
 }
 
 const NUMBER_MAX = 99;
@@ -34,7 +34,7 @@ const PASTED = 'standard input';
 const TABLE = /\.(csv|tsv|xlsx)$/i;
 const SCENARIO = /\.ya?ml$/i;
 
-const wrongField = (key: 'address' | 'path' | 'name', message: string, hint?: string): Problem => ({
+const invalidField = (key: 'address' | 'path' | 'name', message: string, hint?: string): Problem => ({
   code: BAD_REQUEST,
   key: `body.${key}`,
   message,
@@ -43,15 +43,15 @@ const wrongField = (key: 'address' | 'path' | 'name', message: string, hint?: st
 
 /** Returns null if the address is valid. */
 function addressProblem(address: string): Problem | null {
-  if (/\s/.test(address)) return wrongField('address', 'an address must not contain spaces', 'such as https://my-service.example/');
+  if (/\s/.test(address)) return invalidField('address', 'an address must not contain spaces', 'such as https://my-service.example/');
   if (!isAddress(address)) {
     const hint = /^[\w.-]+(:\d+)?([/?].*)?$/.test(address) ? `did you mean http://${address}?` : 'such as https://my-service.example/';
-    return wrongField('address', 'the address must begin with http://, https://, ws://, wss://, sip: or h323:', hint);
+    return invalidField('address', 'the address must begin with http://, https://, ws://, wss://, sip: or h323:', hint);
   }
   const callScheme = /^(sip|h323)/i.exec(address)?.[0].toLowerCase();
   const [, host = ''] = (callScheme ? /^\w+:(?:[^@]*@)?([^;?]*)/i : /^\w+:\/\/(?:[^/?#]*@)?([^/?#]*)/).exec(address) ?? [];
   if (host !== '' && (callScheme || URL.parse(address) !== null)) return null;
-  return wrongField(
+  return invalidField(
     'address',
     'this address has no host',
     callScheme ? `such as ${callScheme}:100@my-service.example` : 'such as https://my-service.example/',
@@ -59,7 +59,7 @@ function addressProblem(address: string): Problem | null {
 }
 
 /** Returns a file name that is safe in a folder, in a scenario and on a command line. */
-function plainName(name: string): string {
+function safeFileName(name: string): string {
   const safe = name
     .normalize('NFC')
     .replace(/[^\p{L}\p{M}\p{N}._-]+/gu, '-')
@@ -96,7 +96,7 @@ function writeNew(path: string, bytes: string | Uint8Array): Result<null> {
   }
 }
 
-const isThereJustSo = (path: string, bytes: Uint8Array): boolean => {
+const hasSameContents = (path: string, bytes: Uint8Array): boolean => {
   try {
     return Buffer.compare(readFileSync(path), bytes) === 0;
   } catch {
@@ -108,13 +108,13 @@ const isThereJustSo = (path: string, bytes: Uint8Array): boolean => {
 function freeName(folder: string, name: string, bytes: Uint8Array): string | null {
   for (let number = 1; number <= NUMBER_MAX; number++) {
     const free = numbered(name, number);
-    if (!existsSync(join(folder, free)) || isThereJustSo(join(folder, free), bytes)) return free;
+    if (!existsSync(join(folder, free)) || hasSameContents(join(folder, free), bytes)) return free;
   }
   return null;
 }
 
 /** Writes the file under a free name and returns that name. An identical existing file is reused. */
-function writeBeside(folder: string, name: string, bytes: Uint8Array): Result<string> {
+function writeUnderFreeName(folder: string, name: string, bytes: Uint8Array): Result<string> {
   const free = freeName(folder, name, bytes);
   if (free === null)
     return fail({
@@ -122,13 +122,13 @@ function writeBeside(folder: string, name: string, bytes: Uint8Array): Result<st
       message: `${name} and its numbered variants up to ${NUMBER_MAX} already exist`,
       hint: 'give the file another name',
     });
-  if (isThereJustSo(join(folder, free), bytes)) return ok(free);
+  if (hasSameContents(join(folder, free), bytes)) return ok(free);
   const written = writeNew(join(folder, free), bytes);
   return written.ok ? ok(free) : written;
 }
 
 /** Prefixes problems with the file name, which the page would not show otherwise. */
-const named = (name: string, problems: readonly Problem[]): ReturnType<typeof fail> =>
+const withFileName = (name: string, problems: readonly Problem[]): ReturnType<typeof fail> =>
   fail(...problems.map((problem) => ({ ...problem, message: `${name} ${problem.message}` })));
 
 /** Distinguishes a scenario from other YAML files. */
@@ -144,74 +144,79 @@ function isScenario(text: string): boolean {
 
 /** `root` must be a real path, without symbolic links. */
 export function createNewFiles(root: string, { inside }: Pick<ScenarioFolder, 'inside'>): NewFiles {
-  const placeOf = (path: string): Result<string> => {
+  const resolveScenarioPath = (path: string): Result<string> => {
     const real = inside(path);
     if (real !== null && !basename(path).startsWith('-')) return ok(real);
-    return fail(wrongField('path', 'this is not a valid scenario path in this folder', 'such as my-service.yaml'));
+    return fail(invalidField('path', 'this is not a valid scenario path in this folder', 'such as my-service.yaml'));
   };
 
-  const takeTable = (name: string, bytes: Uint8Array): Result<AddedView> => {
+  const addTable = (name: string, bytes: Uint8Array): Result<AddedFilesView> => {
     const read = readTable({ name: 'people', file: name, unique: false }, { read: () => ok(bytes) });
-    if (!read.ok) return named(name, read.problems);
-    const written = writeBeside(root, name, bytes);
+    if (!read.ok) return withFileName(name, read.problems);
+    const written = writeUnderFreeName(root, name, bytes);
     if (!written.ok) return written;
     const columns = read.value.table.columns.map((column) => `\${data.${column}}`).join(', ');
     const use = `To use it, add data: { people: { file: ${written.value} } } to a scenario and data: people to a group. Its columns are ${columns}.`;
     return ok({ path: null, files: [written.value], notes: [use, ...read.value.notes.map(({ message }) => message)], command: null });
   };
 
-  const takeScenario = (name: string, bytes: Uint8Array): Result<AddedView> => {
-    const written = writeBeside(root, name, bytes);
+  const addScenario = (name: string, bytes: Uint8Array): Result<AddedFilesView> => {
+    const written = writeUnderFreeName(root, name, bytes);
     return written.ok ? ok({ path: written.value, files: [written.value], notes: [], command: null }) : written;
   };
 
-  const takeOther = (name: string, bytes: Uint8Array, text: string, { name: given, path, total }: FileRequest): Result<AddedView> => {
-    const place = path === undefined ? ok(join(root, name)) : placeOf(path);
-    if (!place.ok) return place;
-    const folder = dirname(place.value);
+  const importOther = (
+    name: string,
+    bytes: Uint8Array,
+    text: string,
+    { name: given, path, total }: FileRequest,
+  ): Result<AddedFilesView> => {
+    const target = path === undefined ? ok(join(root, name)) : resolveScenarioPath(path);
+    if (!target.ok) return target;
+    const folder = dirname(target.value);
     const beside = tablesIn(folder, (table) => basename(table));
     const imported = importScenario({ name: given === undefined ? PASTED : (freeName(folder, name, bytes) ?? name), text, beside });
-    if (!imported.ok) return named(name, imported.problems);
+    if (!imported.ok) return withFileName(name, imported.problems);
     const { notes, needsSource } = imported.value;
     const made = writeTotal(imported.value.text, totalOf(total));
     if (made.length > SCENARIO_LENGTH_MAX) {
       const message = `the scenario imported from ${name} is too long for this page`;
       return fail({ code: 'QUILT_IMPORT', message, hint: 'record a shorter visit' });
     }
-    const source = needsSource ? writeBeside(folder, name, bytes) : null;
+    const source = needsSource ? writeUnderFreeName(folder, name, bytes) : null;
     if (source?.ok === false) return source;
     const ownName = `${basename(name, extname(name))}.yaml`;
-    const written = path === undefined ? writeBeside(folder, ownName, Buffer.from(made)) : writeNew(place.value, made);
+    const written = path === undefined ? writeUnderFreeName(folder, ownName, Buffer.from(made)) : writeNew(target.value, made);
     if (!written.ok) return written;
-    const files = [written.value ?? basename(place.value), ...(source === null ? [] : [source.value])].map((file) =>
+    const files = [written.value ?? basename(target.value), ...(source === null ? [] : [source.value])].map((file) =>
       relative(root, join(folder, file)),
     );
-    const command = given === undefined ? null : words('quilt-swarm', 'new', files[0] ?? '', '--from', given);
+    const command = given === undefined ? null : shellJoin('quilt-swarm', 'new', files[0] ?? '', '--from', given);
     return ok({ path: files[0] ?? null, files, notes: [...notes], command });
   };
 
   return {
-    async make({ path, address: given, endpoints, forMs }) {
+    async createScenario({ path, address: given, endpoints, forMs }) {
       const address = given.trim();
       const wrong = addressProblem(address);
       if (wrong !== null) return fail(wrong);
-      const place = placeOf(path);
-      if (!place.ok) return place;
+      const target = resolveScenarioPath(path);
+      if (!target.ok) return target;
       const text = quickScenario(address, { endpoints, for: forMs });
-      const read = await readScenario({ text, file: path, folder: dirname(place.value), variables: {} });
-      if (!read.ok) return fail(...read.problems.map(({ message, hint }) => wrongField('address', message, hint)));
-      const written = writeNew(place.value, text);
-      const own = relative(root, place.value);
+      const read = await readScenario({ text, file: path, folder: dirname(target.value), variables: {} });
+      if (!read.ok) return fail(...read.problems.map(({ message, hint }) => invalidField('address', message, hint)));
+      const written = writeNew(target.value, text);
+      const own = relative(root, target.value);
       return written.ok ? ok({ path: own, files: [own], notes: [], command: null }) : written;
     },
-    take(request) {
-      const name = plainName(request.name ?? 'scenario.txt');
+    addFile(request) {
+      const name = safeFileName(request.name ?? 'scenario.txt');
       const bytes = Buffer.from(request.base64, 'base64');
-      if (TABLE.test(name)) return takeTable(name, bytes);
+      if (TABLE.test(name)) return addTable(name, bytes);
       const text = decodeText(bytes);
-      if (!text.ok) return named(name, text.problems);
-      if (SCENARIO.test(name) && isScenario(text.value.text)) return takeScenario(name, bytes);
-      return takeOther(name, bytes, text.value.text, request);
+      if (!text.ok) return withFileName(name, text.problems);
+      if (SCENARIO.test(name) && isScenario(text.value.text)) return addScenario(name, bytes);
+      return importOther(name, bytes, text.value.text, request);
     },
   };
 }

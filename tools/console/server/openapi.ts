@@ -11,10 +11,10 @@ import {
   removeSafeIntegerLimits,
 } from '../../../node/report/schemas/json-schema.ts';
 import { CONSOLE_PROTOCOL } from '../protocol.ts';
-import { liveMessage } from '../schemas/live.ts';
-import { REFUSED, type RefusedStatus, refusal } from '../schemas/problems.ts';
+import { liveMessageSchema } from '../schemas/live.ts';
+import { apiErrorSchema, ERROR_STATUSES, type ErrorStatus } from '../schemas/problems.ts';
 import { requestSchemas } from '../schemas/request.ts';
-import type { RouteRow } from './route.ts';
+import type { ApiRoute } from './route.ts';
 import { COOKIE } from './visitor.ts';
 
 const DESCRIPTION = `The API behind the console page, also available to scripts. See docs/console-api.md for examples.
@@ -61,10 +61,10 @@ function parametersOf(schema: z.ZodType | undefined, place: 'path' | 'query'): J
 }
 
 /** Returns all error statuses that a route can return. */
-export function refusedWith({ role, params, query, body, refused = [], perMinuteMax }: RouteRow): RefusedStatus[] {
+export function errorStatusesOf({ role, params, query, body, errorStatuses = [], perMinuteMax }: ApiRoute): ErrorStatus[] {
   const hasInput = [params, query, body].some((schema) => schema !== undefined);
-  const all: RefusedStatus[] = [
-    ...refused,
+  const all: ErrorStatus[] = [
+    ...errorStatuses,
     403,
     500,
     ...(hasInput ? ([400] as const) : []),
@@ -75,26 +75,26 @@ export function refusedWith({ role, params, query, body, refused = [], perMinute
   return [...new Set(all)].sort((a, b) => a - b);
 }
 
-const RIGHTS = {
+const ROLE_DESCRIPTIONS = {
   anybody: 'Requires no authentication.',
   reader: 'Requires a session or token, which may be read-only.',
   operator: 'Requires an operator session or token.',
 } as const;
 
-function operationOf(row: RouteRow): Json {
+function operationOf(row: ApiRoute): Json {
   const { method, path, role, summary, params, query, body, answers, media = 'application/json' } = row;
   const parameters = [...parametersOf(params, 'path'), ...parametersOf(query, 'query')];
-  const problem = { content: { 'application/json': { schema: referTo(refusal) } } };
+  const problem = { content: { 'application/json': { schema: referTo(apiErrorSchema) } } };
   return {
     operationId: operationId(method, path),
     summary,
-    description: RIGHTS[role],
+    description: ROLE_DESCRIPTIONS[role],
     ...(role === 'anybody' ? { security: [] } : {}),
     ...(parameters.length === 0 ? {} : { parameters }),
     ...(body === undefined ? {} : { requestBody: { required: true, content: { 'application/json': { schema: referTo(body) } } } }),
     responses: {
       200: { description: answers.description ?? summary, content: { [media]: { schema: referTo(answers) } } },
-      ...Object.fromEntries(refusedWith(row).map((status) => [status, { description: REFUSED[status], ...problem }])),
+      ...Object.fromEntries(errorStatusesOf(row).map((status) => [status, { description: ERROR_STATUSES[status], ...problem }])),
     },
   };
 }
@@ -108,7 +108,7 @@ const operationId = (method: string, path: string): string =>
     .map((word) => word.charAt(0).toUpperCase() + word.slice(1))
     .join('');
 
-export function describeApi(rows: readonly RouteRow[], programVersion: string): Json {
+export function describeApi(rows: readonly ApiRoute[], programVersion: string): Json {
   const paths: Record<string, Json> = {};
   for (const row of rows) {
     paths[row.path] ??= {};
@@ -137,9 +137,9 @@ export function describeApi(rows: readonly RouteRow[], programVersion: string): 
       '/api/v1/live': {
         description: "LiveMessage as JSON text; cookie authentication requires the console's own Origin, a token does not",
         security: ['token', 'session'],
-        sends: referTo(liveMessage),
+        sends: referTo(liveMessageSchema),
         takes: null,
-        refused: { 403: referTo(refusal), 503: referTo(refusal) },
+        refused: { 403: referTo(apiErrorSchema), 503: referTo(apiErrorSchema) },
       },
     },
   };

@@ -4,35 +4,35 @@ import { parse } from 'yaml';
 import { nodesFor } from '../../../node/commands/parts/node-options.ts';
 import { type PlacedPlan, placeOnNodes } from '../../../node/commands/parts/placed-plan.ts';
 import { targetsOf } from '../../../node/plan/allowed-targets.ts';
-import { timetableText, whereText } from '../../../node/plan/fault-words.ts';
+import { scheduledFaultText, whereText } from '../../../node/plan/fault-words.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
 import type { Plan } from '../../../node/plan/plan-types.ts';
-import { curve } from '../../../node/plan/planned.ts';
+import { plannedCurve } from '../../../node/plan/planned.ts';
 import type { ValidScenario } from '../../../node/plan/scenario-types.ts';
-import { endOf, peakOf as levelOf } from '../../../node/plan/shape.ts';
-import type { MachinesRequest, PlanView } from '../protocol.ts';
-import { type InstancePlan, planOnMachines } from './launches.ts';
+import { curveEndMs, curvePeak as levelOf } from '../../../node/plan/shape.ts';
+import type { InstancesRequest, PlanView } from '../protocol.ts';
+import { type InstancePlan, planOnInstances } from './launches.ts';
 
 const CURVE_SAMPLES = 121;
 
-type GoodPlan = Extract<PlanView, { ok: true }>;
+type ValidPlan = Extract<PlanView, { ok: true }>;
 
-export interface PlanOfInit {
+export interface PlanViewInput {
   readonly scenario: ValidScenario;
   readonly text: string;
   readonly nodes: number;
-  readonly machines: MachinesRequest | undefined;
+  readonly machines: InstancesRequest | undefined;
   readonly command: string;
   readonly start: string;
 }
 
-export async function planOf({ scenario, text, nodes, machines, command, start }: PlanOfInit): Promise<GoodPlan> {
+export async function buildPlanView({ scenario, text, nodes, machines, command, start }: PlanViewInput): Promise<ValidPlan> {
   const uncut = { scenario, plan: makePlan(scenario) };
-  const onInstances: InstancePlan | null = machines === undefined ? null : await planOnMachines(uncut, machines);
+  const onInstances: InstancePlan | null = machines === undefined ? null : await planOnInstances(uncut, machines);
   const placed: PlacedPlan | null = onInstances === null ? placeOnNodes(uncut, { nodes }) : onInstances.placed;
   const { plan } = placed ?? uncut;
-  const { stepMs, total } = curve(scenario, plan.durationMs, CURVE_SAMPLES);
-  const faults = (scenario.timetable?.faults ?? []).map((fault) => `${fault.name}, ${timetableText(fault)}; on ${whereText(fault)}`);
+  const { stepMs, total } = plannedCurve(scenario, plan.durationMs, CURVE_SAMPLES);
+  const faults = (scenario.timetable?.faults ?? []).map((fault) => `${fault.name}, ${scheduledFaultText(fault)}; on ${whereText(fault)}`);
   return {
     ok: true,
     command,
@@ -46,7 +46,7 @@ export async function planOf({ scenario, text, nodes, machines, command, start }
     total: {
       endpoints: levelIn(scenario, 'endpoints'),
       rate: levelIn(scenario, 'rate'),
-      forMs: Math.max(0, ...scenario.groups.map(({ load }) => endOf(load.segments))),
+      forMs: Math.max(0, ...scenario.groups.map(({ load }) => curveEndMs(load.segments))),
     },
     curve: { stepMs, total },
     groups: scenario.groups.map(({ name, type, index }) => {
@@ -80,15 +80,18 @@ const peakOf = (shards: Plan['shards']): number =>
 const coresOf = (shards: Plan['shards']): number => shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0) / 1000;
 
 /** Reads the defaults and descriptions under `variables:`. Each variable is a plain value or a mapping with `default:`. */
-function variablesIn(text: string): Pick<GoodPlan, 'variables' | 'descriptions'> {
+function variablesIn(text: string): Pick<ValidPlan, 'variables' | 'descriptions'> {
   const { variables } = parse(text) as { variables?: Record<string, unknown> };
   const rows = Object.entries(variables ?? {}).map(([name, value]) => {
     const isMap = typeof value === 'object' && value !== null;
-    const { default: usual = '', description = '' } = (isMap ? value : { default: value }) as { default?: unknown; description?: unknown };
-    return { name, usual: String(usual), description: String(description) };
+    const { default: defaultValue = '', description = '' } = (isMap ? value : { default: value }) as {
+      default?: unknown;
+      description?: unknown;
+    };
+    return { name, usual: String(defaultValue), description: String(description) };
   });
   return {
-    variables: Object.fromEntries(rows.map(({ name, usual }) => [name, usual])),
+    variables: Object.fromEntries(rows.map(({ name, usual: defaultValue }) => [name, defaultValue])),
     descriptions: Object.fromEntries(rows.flatMap(({ name, description }) => (description === '' ? [] : [[name, description]]))),
   };
 }

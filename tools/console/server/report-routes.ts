@@ -5,9 +5,9 @@ import { z } from 'zod';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { reportHtmlOf } from '../../../node/commands/parts/report-html.ts';
 import { named } from '../../../node/report/schemas/builders.ts';
-import { runId } from '../schemas/folder.ts';
-import { inFolder } from './folder-routes.ts';
-import { type RouteRow, route } from './route.ts';
+import { runIdParamsSchema } from '../schemas/folder.ts';
+import { withCatapult } from './folder-routes.ts';
+import { type ApiRoute, route } from './route.ts';
 
 /** Each download reads all stored metrics of the run. */
 const DOWNLOADS_PER_MINUTE = 20;
@@ -21,7 +21,7 @@ const NO_RUN_FOLDER = fail({
 const DOWNLOAD = {
   method: 'get',
   role: 'reader',
-  refused: [404, 409],
+  errorStatuses: [404, 409],
   media: 'text/html',
   perMinuteMax: DOWNLOADS_PER_MINUTE,
   answers: named('ReportHtml', 'A self-contained HTML page, as written by quilt-swarm report.', z.string()),
@@ -34,7 +34,7 @@ async function download(folder: string, reply: FastifyReply): Promise<Result<str
   return ok(report.value.html);
 }
 
-export const reportRoutes: readonly RouteRow[] = [
+export const reportRoutes: readonly ApiRoute[] = [
   route({
     ...DOWNLOAD,
     path: '/api/v1/report.html',
@@ -48,9 +48,9 @@ export const reportRoutes: readonly RouteRow[] = [
     ...DOWNLOAD,
     path: '/api/v1/runs/{id}/report.html',
     summary: "downloads the HTML report of a finished run in the console's folder",
-    params: runId,
+    params: runIdParamsSchema,
     handle: ({ params: { id }, reply }, context) =>
-      inFolder(context, (catapult) => {
+      withCatapult(context, (catapult) => {
         const folder = catapult.folder(id);
         return folder.ok ? download(folder.value, reply) : folder;
       }),

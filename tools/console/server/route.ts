@@ -7,24 +7,24 @@ import type { z } from 'zod';
 import type { Problem, Result } from '../../../node/base/errors.ts';
 import type { Infer } from '../../../node/report/schemas/builders.ts';
 import { findingsOf } from '../../../scenarios/shape-problems.ts';
-import type { Done, OrderRequest, SessionView } from '../protocol.ts';
-import type { RefusedStatus } from '../schemas/problems.ts';
+import type { ActionResponse, CommandRequest, SessionView } from '../protocol.ts';
+import type { ErrorStatus } from '../schemas/problems.ts';
 import type { Catapult } from './catapult.ts';
 import type { FeedSource } from './live-feed.ts';
-import { BAD_REQUEST, refuse } from './refusal.ts';
-import type { Role, Sessions } from './sessions.ts';
+import { BAD_REQUEST, sendApiError } from './refusal.ts';
+import type { ConsoleRole, ConsoleSessions } from './sessions.ts';
 import type { Guards, Visitor } from './visitor.ts';
 
 /** The dependencies of route handlers. */
 export interface ApiContext {
   readonly version: string;
-  readonly sessions: Sessions;
+  readonly sessions: ConsoleSessions;
   /** Whether the server uses TLS, so that cookies are marked Secure. */
   readonly isSecure: boolean;
   readonly mode: () => SessionView['mode'];
   readonly swarmId: () => string | null;
   readonly canSteer: boolean;
-  readonly order: (request: OrderRequest) => Promise<Result<Done>>;
+  readonly order: (request: CommandRequest) => Promise<Result<ActionResponse>>;
   readonly wallNowMs: () => number;
   readonly source: () => FeedSource | null;
   /** Null if the console is attached to a ticket or a run, where nothing can be started. */
@@ -32,9 +32,9 @@ export interface ApiContext {
   /** Called when the console switches to another run. */
   readonly onStarted: () => void;
   /** Returns the command-line arguments that identify the watched run. Empty for the newest run. */
-  readonly watchedWords: () => readonly string[];
+  readonly watchedArgs: () => readonly string[];
   /** A hint that explains how to get a new login link. */
-  readonly nextLink: string;
+  readonly newLinkHint: string;
   /** Returns the OpenAPI document. */
   readonly description: () => object;
 }
@@ -42,7 +42,7 @@ export interface ApiContext {
 type Input = z.ZodType | undefined;
 type Parsed<S extends Input> = S extends z.ZodType ? Infer<S> : undefined;
 
-export interface Asked<P extends Input, Q extends Input, B extends Input> {
+export interface RouteRequest<P extends Input, Q extends Input, B extends Input> {
   readonly params: Parsed<P>;
   readonly query: Parsed<Q>;
   readonly body: Parsed<B>;
@@ -53,14 +53,14 @@ export interface Asked<P extends Input, Q extends Input, B extends Input> {
   readonly reply: FastifyReply;
 }
 
-interface Described {
+interface RouteMetadata {
   readonly method: 'get' | 'post' | 'put' | 'delete';
   /** Path parameters are written as {name}. */
   readonly path: `/api/v1/${string}`;
-  readonly role: Role | 'anybody';
+  readonly role: ConsoleRole | 'anybody';
   readonly summary: string;
   /** Error statuses in addition to those implied by the role and the request schemas. */
-  readonly refused?: readonly RefusedStatus[];
+  readonly errorStatuses?: readonly ErrorStatus[];
   /** Rate limit per client address. */
   readonly perMinuteMax?: number;
   /** Maximum size of the request body. Defaults to the server's limit. */
@@ -69,15 +69,15 @@ interface Described {
   readonly media?: 'text/plain' | 'text/html';
 }
 
-export interface RouteInit<P extends Input, Q extends Input, B extends Input, A extends z.ZodType> extends Described {
+export interface RouteInit<P extends Input, Q extends Input, B extends Input, A extends z.ZodType> extends RouteMetadata {
   readonly params?: P;
   readonly query?: Q;
   readonly body?: B;
   readonly answers: A;
-  readonly handle: (asked: Asked<P, Q, B>, context: ApiContext) => Result<Infer<A>> | Promise<Result<Infer<A>>>;
+  readonly handle: (request: RouteRequest<P, Q, B>, context: ApiContext) => Result<Infer<A>> | Promise<Result<Infer<A>>>;
 }
 
-interface Raw {
+interface RawRequest {
   readonly params: unknown;
   readonly query: unknown;
   readonly body: unknown;
@@ -86,12 +86,12 @@ interface Raw {
   readonly reply: FastifyReply;
 }
 
-export interface RouteRow extends Described {
+export interface ApiRoute extends RouteMetadata {
   readonly params: z.ZodType | undefined;
   readonly query: z.ZodType | undefined;
   readonly body: z.ZodType | undefined;
   readonly answers: z.ZodType;
-  readonly run: (raw: Raw, context: ApiContext) => Promise<Result<unknown>>;
+  readonly run: (raw: RawRequest, context: ApiContext) => Promise<Result<unknown>>;
 }
 
 export function route<
@@ -99,7 +99,7 @@ export function route<
   Q extends Input = undefined,
   B extends Input = undefined,
   A extends z.ZodType = z.ZodType,
->(init: RouteInit<P, Q, B, A>): RouteRow {
+>(init: RouteInit<P, Q, B, A>): ApiRoute {
   const { handle, params, query, body, ...described } = init;
   return {
     ...described,
@@ -107,21 +107,25 @@ export function route<
     query,
     body,
     async run({ visitor, host, reply, ...raw }, context) {
-      const parts = [read('path', params, raw.params), read('query', query, raw.query), read('body', body, raw.body ?? {})] as const;
+      const parts = [
+        validate('path', params, raw.params),
+        validate('query', query, raw.query),
+        validate('body', body, raw.body ?? {}),
+      ] as const;
       const problems = parts.flatMap((part) => (part.ok ? [] : part.problems));
       if (problems.length > 0) {
         const hint = `see ${init.method.toUpperCase()} ${init.path} in /api/v1/openapi.json for the allowed values`;
         return { ok: false, problems: problems.map((problem) => ({ hint, ...problem })) };
       }
       const [givenParams, givenQuery, givenBody] = parts.map((part) => (part.ok ? part.value : undefined));
-      const asked = { params: givenParams, query: givenQuery, body: givenBody, visitor, host, reply };
-      return handle(asked as unknown as Asked<P, Q, B>, context);
+      const request = { params: givenParams, query: givenQuery, body: givenBody, visitor, host, reply };
+      return handle(request as unknown as RouteRequest<P, Q, B>, context);
     },
   };
 }
 
 /** Validates one part of a request. `where` names the part and prefixes the field paths in problems. */
-function read(where: string, schema: z.ZodType | undefined, value: unknown): Result<unknown> {
+function validate(where: string, schema: z.ZodType | undefined, value: unknown): Result<unknown> {
   if (schema === undefined) return { ok: true, value: undefined };
   const parsed = schema.safeParse(value);
   if (parsed.success) return { ok: true, value: parsed.data };
@@ -135,7 +139,7 @@ function read(where: string, schema: z.ZodType | undefined, value: unknown): Res
 }
 
 /** Registers the routes with Fastify. */
-export function register(app: FastifyInstance, rows: readonly RouteRow[], context: ApiContext, guards: Guards): void {
+export function registerRoutes(app: FastifyInstance, rows: readonly ApiRoute[], context: ApiContext, guards: Guards): void {
   for (const row of rows) {
     app.route({
       method: row.method.toUpperCase(),
@@ -148,7 +152,7 @@ export function register(app: FastifyInstance, rows: readonly RouteRow[], contex
         const { params, query, body } = request;
         const { host = '' } = request.headers;
         const result = await row.run({ params, query, body, visitor: guards.visitorOf(request.headers), host, reply }, context);
-        if (!result.ok) return refuse(reply, result.problems);
+        if (!result.ok) return sendApiError(reply, result.problems);
         return row.media === undefined ? reply.send(result.value) : reply.type(`${row.media}; charset=utf-8`).send(result.value);
       },
     });

@@ -3,20 +3,28 @@
 
 import { z } from 'zod';
 import { fail, ok } from '../../../node/base/errors.ts';
-import { words } from '../../../node/base/shell-words.ts';
+import { shellJoin } from '../../../node/base/shell-words.ts';
 import { named } from '../../../node/report/schemas/builders.ts';
 import { loadFaultTypes } from '../../../node/runtime/fault-registry.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry.ts';
 import { editorSchema } from '../../../scenarios/json-schema.ts';
 import { CONSOLE_PROTOCOL } from '../protocol.ts';
-import { faultTypeList } from '../schemas/faults.ts';
-import { logTail, report, runBySecond, stateView } from '../schemas/live.ts';
-import { done, isDone, loginRequest, nothing, orderRequest, sessionView, shareView } from '../schemas/session.ts';
+import { faultTypeListSchema } from '../schemas/faults.ts';
+import { logTailSchema, runReportSchema, runTimelineSchema, stateViewSchema } from '../schemas/live.ts';
+import {
+  actionResponseSchema,
+  commandRequestSchema,
+  emptyRequestSchema,
+  loginRequestSchema,
+  okResponseSchema,
+  sessionViewSchema,
+  shareViewSchema,
+} from '../schemas/session.ts';
 import { typeRowOf } from './fault-rows.ts';
 import { folderRoutes } from './folder-routes.ts';
 import { launchRoutes } from './launch-routes.ts';
 import { reportRoutes } from './report-routes.ts';
-import { type RouteRow, route } from './route.ts';
+import { type ApiRoute, route } from './route.ts';
 import { stateViewOf } from './state.ts';
 import { COOKIE } from './visitor.ts';
 
@@ -28,20 +36,20 @@ const NO_RUN = fail({
   hint: 'start a scenario, or open the console with a ticket',
 });
 
-const sessionRoutes: readonly RouteRow[] = [
+const sessionRoutes: readonly ApiRoute[] = [
   route({
     method: 'post',
     path: '/api/v1/login',
     role: 'anybody',
-    refused: [401],
+    errorStatuses: [401],
     perMinuteMax: LOGINS_PER_MINUTE,
     summary: 'exchanges a login code from the terminal for a session cookie',
-    body: loginRequest,
-    answers: isDone,
-    handle({ body: { code }, reply }, { sessions, isSecure, nextLink }) {
+    body: loginRequestSchema,
+    answers: okResponseSchema,
+    handle({ body: { code }, reply }, { sessions, isSecure, newLinkHint }) {
       const token = sessions.login(code);
       if (token === null) {
-        return fail({ code: 'QUILT_CONSOLE_CODE', message: 'this link has expired or was already used', hint: nextLink });
+        return fail({ code: 'QUILT_CONSOLE_CODE', message: 'this link has expired or was already used', hint: newLinkHint });
       }
       reply.setCookie(COOKIE, token, { path: '/', httpOnly: true, sameSite: 'strict', secure: isSecure });
       return ok({ ok: true });
@@ -52,10 +60,10 @@ const sessionRoutes: readonly RouteRow[] = [
     path: '/api/v1/logout',
     role: 'reader',
     summary: 'ends the current session or revokes the current token',
-    body: nothing,
-    answers: isDone,
+    body: emptyRequestSchema,
+    answers: okResponseSchema,
     handle({ visitor: { by, secret = '' }, reply }, { sessions }) {
-      if (by === 'token') sessions.endToken(secret);
+      if (by === 'token') sessions.revokeToken(secret);
       else sessions.logout(secret);
       reply.clearCookie(COOKIE, { path: '/' });
       return ok({ ok: true });
@@ -66,7 +74,7 @@ const sessionRoutes: readonly RouteRow[] = [
     path: '/api/v1/session',
     role: 'reader',
     summary: 'returns the current session and its permissions',
-    answers: sessionView,
+    answers: sessionViewSchema,
     handle({ visitor }, { version, mode, swarmId, canSteer }) {
       const isOperator = visitor.role === 'operator';
       return ok({
@@ -86,13 +94,13 @@ const sessionRoutes: readonly RouteRow[] = [
     path: '/api/v1/share',
     role: 'operator',
     summary: 'creates a read-only link',
-    body: nothing,
-    answers: shareView,
+    body: emptyRequestSchema,
+    answers: shareViewSchema,
     // The link uses the host name from the request, which has already been validated.
-    handle: ({ host }, { sessions, isSecure, watchedWords }) =>
+    handle: ({ host }, { sessions, isSecure, watchedArgs }) =>
       ok({
         link: `${isSecure ? 'https' : 'http'}://${host}/login#${sessions.code('reader')}`,
-        command: words('quilt-swarm', 'console', ...watchedWords(), '--share'),
+        command: shellJoin('quilt-swarm', 'console', ...watchedArgs(), '--share'),
       }),
   }),
   route({
@@ -101,19 +109,19 @@ const sessionRoutes: readonly RouteRow[] = [
     role: 'reader',
     summary: 'returns the OpenAPI document',
     answers: named('OpenApi', 'An OpenAPI 3.1 document.', z.record(z.string(), z.unknown())),
-    handle: (_asked, { description }) => ok(description() as Record<string, unknown>),
+    handle: (_request, { description }) => ok(description() as Record<string, unknown>),
   }),
 ];
 
-const swarmRoutes: readonly RouteRow[] = [
+const swarmRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/api/v1/status',
     role: 'reader',
-    refused: [409],
+    errorStatuses: [409],
     summary: 'returns the current state of the swarm',
-    answers: stateView,
-    async handle(_asked, { source, wallNowMs }) {
+    answers: stateViewSchema,
+    async handle(_request, { source, wallNowMs }) {
       const from = source();
       if (from === null) return NO_RUN;
       const status = await from.status();
@@ -124,45 +132,45 @@ const swarmRoutes: readonly RouteRow[] = [
     method: 'get',
     path: '/api/v1/timeline',
     role: 'reader',
-    refused: [409],
+    errorStatuses: [409],
     summary: 'returns the timeline of the watched run',
     query: z.strictObject({
       fromMs: z.coerce.number().int().optional().describe('Return only points after this time, in milliseconds from T0.'),
     }),
-    answers: runBySecond,
+    answers: runTimelineSchema,
     async handle({ query: { fromMs } }, { source }) {
-      const told = await source()?.timeline(fromMs);
-      if (told === undefined) return NO_RUN;
-      return told.ok ? ok({ timeline: told.value.timeline, heat: told.value.heat }) : told;
+      const result = await source()?.timeline(fromMs);
+      if (result === undefined) return NO_RUN;
+      return result.ok ? ok({ timeline: result.value.timeline, heat: result.value.heat }) : result;
     },
   }),
   route({
     method: 'get',
     path: '/api/v1/report',
     role: 'reader',
-    refused: [409],
+    errorStatuses: [409],
     summary: 'returns the report of the watched run after it has finished',
-    answers: report,
-    handle: async (_asked, { source }) => (await source()?.report()) ?? NO_RUN,
+    answers: runReportSchema,
+    handle: async (_request, { source }) => (await source()?.report()) ?? NO_RUN,
   }),
   route({
     method: 'get',
     path: '/api/v1/nodes/{node}/log',
     role: 'reader',
-    refused: [409],
+    errorStatuses: [409],
     summary: 'returns the most recent log lines of a node',
     params: z.strictObject({ node: z.string().min(1).max(200).describe('Node ID.') }),
-    answers: logTail,
+    answers: logTailSchema,
     handle: async ({ params: { node } }, { source }) => (await source()?.log(node)) ?? NO_RUN,
   }),
   route({
     method: 'post',
     path: '/api/v1/orders',
     role: 'operator',
-    refused: [409],
+    errorStatuses: [409],
     summary: 'stops or scales the run, or injects or heals a fault',
-    body: orderRequest,
-    answers: done,
+    body: commandRequestSchema,
+    answers: actionResponseSchema,
     handle: ({ body }, { order }) => order(body),
   }),
   route({
@@ -170,7 +178,7 @@ const swarmRoutes: readonly RouteRow[] = [
     path: '/api/v1/fault-types',
     role: 'reader',
     summary: 'lists the fault types',
-    answers: faultTypeList,
+    answers: faultTypeListSchema,
     handle: async () => ok([...(await loadFaultTypes()).values()].map(typeRowOf)),
   }),
   route({
@@ -183,4 +191,4 @@ const swarmRoutes: readonly RouteRow[] = [
   }),
 ];
 
-export const API: readonly RouteRow[] = [...sessionRoutes, ...swarmRoutes, ...folderRoutes, ...launchRoutes, ...reportRoutes];
+export const API: readonly ApiRoute[] = [...sessionRoutes, ...swarmRoutes, ...folderRoutes, ...launchRoutes, ...reportRoutes];

@@ -5,10 +5,10 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { EXIT, fail, ok, type Problem, type Result } from '../../../node/base/errors.ts';
 import { RUNS_FOLDER } from '../../../node/commands/parts/control-client.ts';
-import { UNJUDGED } from '../../../node/commands/parts/rebuild-report.ts';
+import { NOT_EVALUATED_MESSAGE } from '../../../node/commands/parts/rebuild-report.ts';
 import { reportOf, timelineOf } from '../../../node/commands/parts/run-results.ts';
-import { readStarted, type StartedRecord } from '../../../node/commands/parts/started.ts';
-import { isRunning, lostPlace, storedPlace } from '../../../node/commands/parts/stored-run.ts';
+import { readStartRecord, type StartRecord } from '../../../node/commands/parts/started.ts';
+import { isRunning, lostRunFolder, storedReportFolder } from '../../../node/commands/parts/stored-run.ts';
 import type { Summary } from '../../../node/report/summary-types.ts';
 import type { LiveTimeline } from '../../../node/runtime/collector.ts';
 import { RUN_FILES, startOfFolder } from '../../../node/runtime/run-folder.ts';
@@ -25,7 +25,7 @@ export interface RunList {
   /** By the second. */
   timeline(id: string): Promise<Result<LiveTimeline>>;
   /** Returns the start record and the scenario text of a run. The text is null if it was not stored. */
-  started(id: string): Result<{ readonly record: StartedRecord; readonly text: string | null }>;
+  started(id: string): Result<{ readonly record: StartRecord; readonly text: string | null }>;
 }
 
 export function createRunList(root: string): RunList {
@@ -59,7 +59,7 @@ export function createRunList(root: string): RunList {
     },
     started(id) {
       const folder = folderOf(id);
-      const record = folder === null ? null : readStarted(folder);
+      const record = folder === null ? null : readStartRecord(folder);
       if (folder === null || record === null)
         return fail({
           code: 'QUILT_NOT_KEPT',
@@ -73,8 +73,8 @@ export function createRunList(root: string): RunList {
 }
 
 function runRow(id: string, folder: string): RunRow {
-  const place = isRunning(folder) ? folder : storedPlace(folder);
-  const path = join(place ?? folder, RUN_FILES.summary);
+  const dataFolder = isRunning(folder) ? folder : storedReportFolder(folder);
+  const path = join(dataFolder ?? folder, RUN_FILES.summary);
   const unknown: RunRow = {
     id,
     scenario: id.replace(/^[\dT-]+-/, ''),
@@ -83,13 +83,13 @@ function runRow(id: string, folder: string): RunRow {
     verdict: 'unknown',
     exitCode: null,
     reason: '',
-    isKept: readStarted(folder) !== null,
+    isKept: readStartRecord(folder) !== null,
   };
   if (!existsSync(path)) {
     if (isRunning(folder)) return { ...unknown, verdict: 'running' };
     // Use the verdict that the report will have, because building the report is slow.
-    const lost = { verdict: 'fail', exitCode: EXIT.quorumLost, reason: `the coordinator was lost: ${UNJUDGED}` } as const;
-    return lostPlace(folder) === null ? unknown : { ...unknown, ...lost };
+    const lost = { verdict: 'fail', exitCode: EXIT.quorumLost, reason: `the coordinator was lost: ${NOT_EVALUATED_MESSAGE}` } as const;
+    return lostRunFolder(folder) === null ? unknown : { ...unknown, ...lost };
   }
   try {
     const { run, verdict } = JSON.parse(readFileSync(path, 'utf8')) as Summary;

@@ -8,7 +8,7 @@ import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { parse } from 'yaml';
 import { decodeText } from '../../../node/base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../../node/base/errors.ts';
-import { words } from '../../../node/base/shell-words.ts';
+import { shellJoin } from '../../../node/base/shell-words.ts';
 import type { ScenarioRow } from '../protocol.ts';
 import { SCENARIO_LENGTH_MAX } from '../schemas/folder.ts';
 
@@ -26,17 +26,17 @@ export interface ScenarioFolder {
   inside(path: string): string | null;
 }
 
-const NOT_THERE: Problem = {
+const NOT_FOUND: Problem = {
   code: 'QUILT_CONSOLE_PATH',
   message: 'no such scenario',
   hint: "specify a YAML file in the console's folder",
 };
 
 /** Returns the entity tag of a text (RFC 9110, 8.8.3). */
-export const versionOf = (text: string): string => `"${createHash('sha256').update(text).digest('base64url').slice(0, 22)}"`;
+export const scenarioEtag = (text: string): string => `"${createHash('sha256').update(text).digest('base64url').slice(0, 22)}"`;
 
 /** Reads a file in any supported encoding, because the page writes back what it displays. */
-function textIn(path: string): string {
+function readText(path: string): string {
   const bytes = readFileSync(path);
   const decoded = decodeText(bytes);
   return decoded.ok ? decoded.value.text : bytes.toString();
@@ -44,7 +44,7 @@ function textIn(path: string): string {
 
 /** Returns a problem unless the file still has this version. `text` is null if the file was deleted. */
 function changedSince(version: string | undefined, path: string, text: string | null): Problem | null {
-  if (version === undefined || (text !== null && versionOf(text) === version)) return null;
+  if (version === undefined || (text !== null && scenarioEtag(text) === version)) return null;
   const message = `${path} ${text === null ? 'was deleted' : 'has changed'} since it was loaded`;
   return { code: 'QUILT_CONSOLE_CHANGED', message, hint: 'reload it, or overwrite the current file' };
 }
@@ -65,7 +65,7 @@ export function createScenarioFolder(root: string): ScenarioFolder {
   const rowOf = (path: string): ScenarioRow => {
     const row = { path, name: basename(path).replace(/\.ya?ml$/, ''), description: '', isValid: false };
     try {
-      const { name, description, groups } = parse(textIn(join(root, path))) as Record<string, unknown>;
+      const { name, description, groups } = parse(readText(join(root, path))) as Record<string, unknown>;
       return {
         ...row,
         ...(typeof name === 'string' ? { name } : {}),
@@ -94,24 +94,24 @@ export function createScenarioFolder(root: string): ScenarioFolder {
         .filter(({ isValid }) => isValid),
     read(path) {
       const real = inside(path);
-      if (real === null || !existsSync(real) || statSync(real).size > SCENARIO_LENGTH_MAX) return fail(NOT_THERE);
-      return ok(textIn(real));
+      if (real === null || !existsSync(real) || statSync(real).size > SCENARIO_LENGTH_MAX) return fail(NOT_FOUND);
+      return ok(readText(real));
     },
     source(path, version) {
       const real = inside(path);
-      if (real === null || !existsSync(real)) return fail(NOT_THERE);
-      const text = textIn(real);
+      if (real === null || !existsSync(real)) return fail(NOT_FOUND);
+      const text = readText(real);
       const changed = changedSince(version, path, text);
       return changed === null ? ok({ text, folder: dirname(real) }) : fail(changed);
     },
     save(path, text, version) {
       const real = inside(path);
-      if (real === null) return fail(NOT_THERE);
-      const changed = changedSince(version, path, existsSync(real) ? textIn(real) : null);
+      if (real === null) return fail(NOT_FOUND);
+      const changed = changedSince(version, path, existsSync(real) ? readText(real) : null);
       if (changed !== null) return fail(changed);
       writeFileSync(`${real}.part`, text);
       renameSync(`${real}.part`, real);
-      return ok({ command: `$EDITOR ${words(relative(root, real))}` });
+      return ok({ command: `$EDITOR ${shellJoin(relative(root, real))}` });
     },
   };
 }

@@ -8,33 +8,33 @@
 
 import { createHash, randomBytes } from 'node:crypto';
 
-export type Role = 'operator' | 'reader';
+export type ConsoleRole = 'operator' | 'reader';
 
-export interface Sessions {
+export interface ConsoleSessions {
   /** Creates a login code for a link. */
-  code(role: Role): string;
+  code(role: ConsoleRole): string;
   /** Returns a session token, or null if the code is invalid, used or expired. */
   login(code: string): string | null;
-  roleOf(token: string | undefined): Role | null;
+  roleOf(token: string | undefined): ConsoleRole | null;
   logout(token: string): void;
   /** Creates a bearer token for a script, valid until it expires or is revoked. */
-  token(role: Role): string;
-  roleOfToken(token: string | undefined): Role | null;
-  endToken(token: string): void;
+  token(role: ConsoleRole): string;
+  roleOfToken(token: string | undefined): ConsoleRole | null;
+  revokeToken(token: string): void;
   /** Revokes all sessions, codes and tokens. */
-  forget(): void;
+  revokeAll(): void;
 }
 
 /** Persists one text across restarts. */
-export interface SessionKeeper {
+export interface ConsoleSessionStore {
   load(): string | null;
   save(text: string): void;
 }
 
-export interface SessionsInit {
+export interface ConsoleSessionsInit {
   /** The wall clock, because a later process reads the stored expiry times. */
   readonly wallNowMs: () => number;
-  readonly keeper?: SessionKeeper;
+  readonly keeper?: ConsoleSessionStore;
   readonly random?: () => string;
 }
 
@@ -50,49 +50,49 @@ const BYTES = 18;
 
 const hashOf = (text: string): string => createHash('sha256').update(text).digest('hex');
 
-interface Kept {
-  readonly role: Role;
+interface Grant {
+  readonly role: ConsoleRole;
   readonly untilMs: number;
 }
-type Book = Map<string, Kept>;
+type GrantTable = Map<string, Grant>;
 
 const HASH = /^[0-9a-f]{64}$/;
 
-function bookOf(rows: unknown): Book {
-  const book: Book = new Map();
+function parseGrantTable(rows: unknown): GrantTable {
+  const table: GrantTable = new Map();
   for (const row of Array.isArray(rows) ? (rows as unknown[]) : []) {
-    const [hash, kept] = (Array.isArray(row) ? row : []) as [unknown, Partial<Kept> | null | undefined];
-    const { role, untilMs } = kept ?? {};
+    const [hash, grant] = (Array.isArray(row) ? row : []) as [unknown, Partial<Grant> | null | undefined];
+    const { role, untilMs } = grant ?? {};
     if (typeof hash === 'string' && HASH.test(hash) && (role === 'operator' || role === 'reader') && Number.isFinite(untilMs))
-      book.set(hash, { role, untilMs: untilMs as number });
+      table.set(hash, { role, untilMs: untilMs as number });
   }
-  return book;
+  return table;
 }
 
 /** Unreadable data is discarded, so users must log in again. */
-function restore(text: string | null): { codes: Book; sessions: Book; tokens: Book } {
+function restore(text: string | null): { codes: GrantTable; sessions: GrantTable; tokens: GrantTable } {
   try {
     const { codes, sessions, tokens } = JSON.parse(text ?? '{}') as { codes?: unknown; sessions?: unknown; tokens?: unknown };
-    return { codes: bookOf(codes), sessions: bookOf(sessions), tokens: bookOf(tokens) };
+    return { codes: parseGrantTable(codes), sessions: parseGrantTable(sessions), tokens: parseGrantTable(tokens) };
   } catch {
     return { codes: new Map(), sessions: new Map(), tokens: new Map() };
   }
 }
 
-const anyToken = (): string => randomBytes(BYTES).toString('base64url');
+const randomToken = (): string => randomBytes(BYTES).toString('base64url');
 
-export function createSessions({ wallNowMs, keeper, random = anyToken }: SessionsInit): Sessions {
+export function createSessions({ wallNowMs, keeper, random = randomToken }: ConsoleSessionsInit): ConsoleSessions {
   const { codes, sessions, tokens } = restore(keeper?.load() ?? null);
   const save = (): void => keeper?.save(JSON.stringify({ codes: [...codes], sessions: [...sessions], tokens: [...tokens] }));
-  const keep = (book: Book, key: string, kept: Kept, max: number): void => {
-    for (const [other, { untilMs }] of book) if (untilMs <= wallNowMs()) book.delete(other);
-    const [oldest] = book.keys();
-    if (book.size >= max && oldest !== undefined) book.delete(oldest);
-    book.set(key, kept);
+  const keep = (table: GrantTable, key: string, grant: Grant, max: number): void => {
+    for (const [other, { untilMs }] of table) if (untilMs <= wallNowMs()) table.delete(other);
+    const [oldest] = table.keys();
+    if (table.size >= max && oldest !== undefined) table.delete(oldest);
+    table.set(key, grant);
     save();
   };
-  const roleIn = (book: Book, secret: string | undefined): Role | null => {
-    const found = secret === undefined ? undefined : book.get(hashOf(secret));
+  const roleIn = (table: GrantTable, secret: string | undefined): ConsoleRole | null => {
+    const found = secret === undefined ? undefined : table.get(hashOf(secret));
     return found === undefined || found.untilMs <= wallNowMs() ? null : found.role;
   };
   return {
@@ -121,11 +121,11 @@ export function createSessions({ wallNowMs, keeper, random = anyToken }: Session
       return token;
     },
     roleOfToken: (token) => roleIn(tokens, token),
-    endToken(token) {
+    revokeToken(token) {
       if (tokens.delete(hashOf(token))) save();
     },
-    forget() {
-      for (const book of [codes, sessions, tokens]) book.clear();
+    revokeAll() {
+      for (const table of [codes, sessions, tokens]) table.clear();
       save();
     },
   };

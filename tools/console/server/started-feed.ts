@@ -1,6 +1,6 @@
 // Turns the state of the started process into live messages, and suppresses unchanged ones.
 
-import type { LiveMessage, StartedView } from '../protocol.ts';
+import type { LiveMessage, StartedProcessView } from '../protocol.ts';
 
 export interface StartedFeed {
   /** Returns the next message, or null if nothing has changed. */
@@ -9,7 +9,7 @@ export interface StartedFeed {
   last(): string | null;
 }
 
-export function createStartedFeed(started: () => StartedView | null): StartedFeed {
+export function createStartedFeed(started: () => StartedProcessView | null): StartedFeed {
   let last: string | null = null;
   return {
     last: () => (started() === null ? null : last),

@@ -10,28 +10,28 @@ import { basename, join } from 'node:path';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { childEnvironment } from '../../../node/adapters/environment.ts';
 import { EXIT } from '../../../node/base/errors.ts';
-import { words } from '../../../node/base/shell-words.ts';
+import { shellJoin } from '../../../node/base/shell-words.ts';
 import { latestRun } from '../../../node/commands/parts/control-client.ts';
 import { entryPaths } from '../../../node/commands/parts/entries.ts';
-import { readStarted, wordsAgain } from '../../../node/commands/parts/started.ts';
+import { readStartRecord, rerunArgs } from '../../../node/commands/parts/started.ts';
 import { hasRun, isRunning as isAnswering } from '../../../node/commands/parts/stored-run.ts';
 import { RUN_FILES } from '../../../node/runtime/run-folder.ts';
-import type { StartedView, WatchRequest } from '../protocol.ts';
+import type { StartedProcessView, WatchRequest } from '../protocol.ts';
 
-const SAID_BYTES_MAX = 8 * 1024;
-const SAID_LINES_MAX = 60;
+const STDERR_BYTES_MAX = 8 * 1024;
+const STDERR_LINES_MAX = 60;
 /**
  * Maximum time from the first file in a run folder to the seed's PID file on a busy machine. A run that dies in between
  * counts as forming for this long.
  */
 const BEGIN_MS_MAX = 20_000;
 
-export interface StartedRun {
+export interface RunProcess {
   /** `command` is the command line to display. */
-  start(verb: StartedView['verb'], args: readonly string[], command: string): void;
-  view(): StartedView | null;
+  start(verb: StartedProcessView['verb'], args: readonly string[], command: string): void;
+  view(): StartedProcessView | null;
   /** Returns the process of the watched run. For a newer run that was started elsewhere, returns null if it ended before it was seen. */
-  watched(): StartedView | null;
+  watched(): StartedProcessView | null;
   isRunning(): boolean;
   /** Returns the folder of the watched run, or null while the process started here has none yet. */
   runFolder(): string | null;
@@ -41,23 +41,23 @@ export interface StartedRun {
   interrupt(): number | null;
 }
 
-function openUnnamed(): number {
+function openUnlinkedFile(): number {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-said-'));
   const fd = openSync(join(folder, 'said'), 'a+', 0o600);
   rmSync(folder, { recursive: true });
   return fd;
 }
 
-function endOf(fd: number): string[] {
+function readTail(fd: number): string[] {
   const { size } = fstatSync(fd);
-  const bytes = Buffer.alloc(Math.min(size, SAID_BYTES_MAX));
+  const bytes = Buffer.alloc(Math.min(size, STDERR_BYTES_MAX));
   const length = readSync(fd, bytes, 0, bytes.byteLength, size - bytes.byteLength);
   const lines = bytes.toString('utf8', 0, length).split('\n');
   // The first line may be incomplete.
   return lines
     .slice(size > bytes.byteLength ? 1 : 0)
     .filter((line) => line.trim() !== '')
-    .slice(-SAID_LINES_MAX);
+    .slice(-STDERR_LINES_MAX);
 }
 
 /** Returns whether the run's process is running or still starting. */
@@ -69,8 +69,8 @@ function isAlive(folder: string): boolean {
 }
 
 /** `root` is the working folder of the started processes. */
-export function createStartedRun(root: string): StartedRun {
-  let last: { child: ChildProcess; fd: number; verb: StartedView['verb']; command: string; failure: string | null } | null = null;
+export function createRunProcess(root: string): RunProcess {
+  let last: { child: ChildProcess; fd: number; verb: StartedProcessView['verb']; command: string; failure: string | null } | null = null;
   let before: string | null = null;
   /** The run folder of the process started here: the first folder that appeared while it was running. */
   let own: string | null = null;
@@ -96,7 +96,7 @@ export function createStartedRun(root: string): StartedRun {
     return own !== null && passedOver !== null && (isRunning() || newest === passedOver) ? own : newest;
   };
 
-  const view = (): StartedView | null => {
+  const view = (): StartedProcessView | null => {
     if (last === null) return null;
     if (isRunning()) findOwn();
     const { verb, command, child, fd, failure } = last;
@@ -107,24 +107,24 @@ export function createStartedRun(root: string): StartedRun {
       isRunning: isGoing,
       exitCode: child.exitCode,
       run: own === null ? null : basename(own),
-      said: failure === null ? endOf(fd) : [failure],
+      said: failure === null ? readTail(fd) : [failure],
       // A process that passed had a run, even if its folder is gone.
       hasFailed: !isGoing && child.exitCode !== EXIT.pass && (own === null || !hasRun(own)),
     };
   };
 
-  const viewOfOthers = (folder: string): StartedView | null => {
+  const viewOfOthers = (folder: string): StartedProcessView | null => {
     const isGoing = isAlive(folder);
     if (isGoing) others = folder;
-    const record = readStarted(folder);
+    const record = readStartRecord(folder);
     // A run that ended before it was seen is shown only if it hides a run in progress.
     if (record === null || (others !== folder && !isRunning())) return null;
-    const command = words('quilt-swarm', ...wordsAgain(record));
+    const command = shellJoin('quilt-swarm', ...rerunArgs(record));
     const hasFailed = !isGoing && !hasRun(folder);
     return { verb: record.verb, command, isRunning: isGoing, exitCode: null, run: basename(folder), said: [], hasFailed, isOfOthers: true };
   };
 
-  const besideOf = (folder: string | null): Pick<StartedView, 'beside'> => {
+  const besideOf = (folder: string | null): Pick<StartedProcessView, 'beside'> => {
     const newest = newestSince();
     if (own === null || folder === null || newest === null) return {};
     if (folder !== own) return isRunning() ? { beside: { run: basename(own), isOwn: true } } : {};
@@ -151,7 +151,7 @@ export function createStartedRun(root: string): StartedRun {
       before = newestRun();
       own = null;
       passedOver = null;
-      const fd = openUnnamed();
+      const fd = openUnlinkedFile();
       const child = spawn(process.execPath, [entryPaths().node, verb, ...args], {
         cwd: root,
         env: childEnvironment(),

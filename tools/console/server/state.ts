@@ -7,7 +7,7 @@ import { factorsOf } from './factors.ts';
 import { faultRowOf } from './fault-rows.ts';
 
 /** Rounds to three significant digits to keep messages small: each has four such values per node, once per second. */
-const brief = (value: number | undefined): number | null => (value === undefined ? null : Number(value.toPrecision(3)));
+const roundSignificant = (value: number | undefined): number | null => (value === undefined ? null : Number(value.toPrecision(3)));
 
 function rowOf({ node, name, role, load, voter, state, labels, cores, shards, health }: StatusNode, coordinator: string | null): NodeRow {
   const isGone = state === 'lost' || state === 'left';
@@ -27,10 +27,10 @@ function rowOf({ node, name, role, load, voter, state, labels, cores, shards, he
     started: health?.started ?? null,
     failed: health?.failed ?? null,
     errors: health?.errors ?? null,
-    cpuCores: isGone ? null : brief(health?.cpuCores),
-    memoryMb: isGone ? null : brief(health?.memoryMb),
-    loopDelayMs: brief(health?.loopDelayMs),
-    latenessMs: brief(health?.latenessMs),
+    cpuCores: isGone ? null : roundSignificant(health?.cpuCores),
+    memoryMb: isGone ? null : roundSignificant(health?.memoryMb),
+    loopDelayMs: roundSignificant(health?.loopDelayMs),
+    latenessMs: roundSignificant(health?.latenessMs),
     tainted: health?.tainted ?? [],
     windowLast: health?.windowLast ?? 0,
     ageMs: health === null ? null : Math.max(0, Math.round(health.behindMs)),
@@ -40,7 +40,7 @@ function rowOf({ node, name, role, load, voter, state, labels, cores, shards, he
 /** Returns T0 in swarm time. Until T0 is set it returns the current time, so that event times are relative to now. */
 export const t0SwarmMsOf = ({ nowSwarmMs, sinceT0Ms }: StatusView): number => nowSwarmMs - (sinceT0Ms ?? 0);
 
-export function stateOf(status: StatusView, wallMs: number, isOneMachine: boolean): LiveState {
+export function liveStateOf(status: StatusView, wallMs: number, isOneMachine: boolean): LiveState {
   const { runId, board, sinceT0Ms, coordinator, term, nodes, shardMap, thresholds, latencyByPlace, scales } = status;
   return {
     atWallMs: wallMs,
@@ -67,6 +67,6 @@ export function stateOf(status: StatusView, wallMs: number, isOneMachine: boolea
 /** Returns the state with the most recent events, for clients that poll. */
 export function stateViewOf(status: StatusView, wallMs: number, isOneMachine: boolean): StateView {
   const log = createEventLog();
-  log.take(status.node, status.notes);
-  return { ...stateOf(status, wallMs, isOneMachine), events: log.rows(t0SwarmMsOf(status)) };
+  log.add(status.node, status.notes);
+  return { ...liveStateOf(status, wallMs, isOneMachine), events: log.rows(t0SwarmMsOf(status)) };
 }

@@ -1,24 +1,24 @@
 // Converts the total load between the API request, the scenario (scenarios/total.ts) and command-line arguments.
 
 import { formatDuration, parseDuration } from '../../../node/base/duration.ts';
-import type { Total } from '../../../scenarios/total.ts';
-import type { TotalRequest } from '../protocol.ts';
+import type { LoadTotal } from '../../../scenarios/total.ts';
+import type { TotalLoadRequest } from '../protocol.ts';
 
-export const totalOf = ({ endpoints, rate, forMs }: TotalRequest = {}): Total => ({ endpoints, rate, for: forMs });
+export const totalOf = ({ endpoints, rate, forMs }: TotalLoadRequest = {}): LoadTotal => ({ endpoints, rate, for: forMs });
 
-const word = (flag: string, value: string | number | undefined): readonly string[] => (value === undefined ? [] : [flag, String(value)]);
+const option = (flag: string, value: string | number | undefined): readonly string[] => (value === undefined ? [] : [flag, String(value)]);
 
-export const totalWords = ({ endpoints, rate, forMs }: TotalRequest = {}): readonly string[] => [
-  ...word('--users', endpoints),
-  ...word('--rate', rate),
-  ...word('--for', forMs === undefined ? undefined : formatDuration(forMs)),
+export const totalLoadArgs = ({ endpoints, rate, forMs }: TotalLoadRequest = {}): readonly string[] => [
+  ...option('--users', endpoints),
+  ...option('--rate', rate),
+  ...option('--for', forMs === undefined ? undefined : formatDuration(forMs)),
 ];
 
 /** Parses the total load from command-line arguments. Returns undefined if they set none. */
-export function totalIn(words: readonly string[]): TotalRequest | undefined {
+export function parseTotalLoadArgs(args: readonly string[]): TotalLoadRequest | undefined {
   const textAfter = (flag: string): string | undefined => {
-    const at = words.findLastIndex((each) => each === flag || each.startsWith(`${flag}=`));
-    return at < 0 ? undefined : words[at] === flag ? words[at + 1] : words[at]?.slice(flag.length + 1);
+    const at = args.findLastIndex((each) => each === flag || each.startsWith(`${flag}=`));
+    return at < 0 ? undefined : args[at] === flag ? args[at + 1] : args[at]?.slice(flag.length + 1);
   };
   const [users, rate, length] = [textAfter('--users'), textAfter('--rate'), textAfter('--for')];
   const forMs = parseDuration(length ?? '');

@@ -5,14 +5,14 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { refuse } from './refusal.ts';
-import type { Role, Sessions } from './sessions.ts';
+import { sendApiError } from './refusal.ts';
+import type { ConsoleRole, ConsoleSessions } from './sessions.ts';
 
 export const COOKIE = 'quilt_session';
 
 export interface Visitor {
   /** Null if the request is not authenticated. */
-  readonly role: Role | null;
+  readonly role: ConsoleRole | null;
   readonly by: 'cookie' | 'token';
   /** The presented cookie value or token. */
   readonly secret: string | undefined;
@@ -21,12 +21,12 @@ export interface Visitor {
 export interface Guards {
   readonly visitorOf: (headers: IncomingHttpHeaders) => Visitor;
   /** Checks the Host and Origin headers. `isChange` is true for modifying requests and WebSocket upgrades. */
-  readonly isOwn: (headers: IncomingHttpHeaders, isChange: boolean) => boolean;
+  readonly isAllowedOrigin: (headers: IncomingHttpHeaders, isChange: boolean) => boolean;
   readonly reader: (request: FastifyRequest, reply: FastifyReply) => Promise<void>;
   readonly operator: (request: FastifyRequest, reply: FastifyReply) => Promise<void>;
 }
 
-export function createGuards(app: FastifyInstance, sessions: Sessions, hosts: readonly string[]): Guards {
+export function createGuards(app: FastifyInstance, sessions: ConsoleSessions, hosts: readonly string[]): Guards {
   const visitorOf = ({ authorization, cookie }: IncomingHttpHeaders): Visitor => {
     if (authorization === undefined) {
       const secret = app.parseCookie(cookie ?? '')[COOKIE];
@@ -35,25 +35,25 @@ export function createGuards(app: FastifyInstance, sessions: Sessions, hosts: re
     const secret = /^Bearer +([\w~+/.=-]+)$/i.exec(authorization)?.[1];
     return { role: sessions.roleOfToken(secret), by: 'token', secret };
   };
-  const needs = (wanted: Role) => async (request: FastifyRequest, reply: FastifyReply) => {
+  const needs = (wanted: ConsoleRole) => async (request: FastifyRequest, reply: FastifyReply) => {
     const { role, by } = visitorOf(request.headers);
     if (role === null) {
       const message = by === 'token' ? 'this token is invalid, revoked or expired' : 'log in with the link from the terminal';
       const hint = by === 'token' ? 'create a new one with quilt-swarm console --token' : 'scripts send a token: Authorization: Bearer …';
       reply.header('www-authenticate', 'Bearer');
-      refuse(reply, [{ code: 'QUILT_CONSOLE_LOGIN', message, hint }], 401);
+      sendApiError(reply, [{ code: 'QUILT_CONSOLE_LOGIN', message, hint }], 401);
     } else if (wanted === 'operator' && role !== 'operator') {
       const message = by === 'token' ? 'this token is read-only' : 'this link is read-only';
       const hint =
         by === 'token'
           ? 'create an operator token with quilt-swarm console --operator-token'
           : 'use the operator link, the first one in the terminal';
-      refuse(reply, [{ code: 'QUILT_CONSOLE_READS', message, hint }], 403);
+      sendApiError(reply, [{ code: 'QUILT_CONSOLE_READS', message, hint }], 403);
     }
   };
   return {
     visitorOf,
-    isOwn({ host = '', origin, authorization }, isChange) {
+    isAllowedOrigin({ host = '', origin, authorization }, isChange) {
       const address = app.server.address();
       const port = typeof address === 'object' && address !== null ? address.port : 0;
       const known = [...new Set(['127.0.0.1', 'localhost', '[::1]', ...hosts])].flatMap((name) => [`${name}:${port}`, name]);

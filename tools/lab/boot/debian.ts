@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { environmentVariable } from '../../../node/adapters/environment.ts';
 
-export interface Recipe {
+export interface DebianRecipe {
   readonly name: string;
   readonly suite: string;
   readonly packages: readonly string[];
@@ -30,7 +30,7 @@ function mirror(): string {
 }
 
 /** Returns the cache folder for a recipe, whether or not it exists. */
-export function debianFolder({ name, suite, packages, finish }: Recipe): string {
+export function debianFolder({ name, suite, packages, finish }: DebianRecipe): string {
   const cache = join(environmentVariable('XDG_CACHE_HOME') ?? join(homedir(), '.cache'), 'quilt-swarm');
   const hash = createHash('sha256').update(packages.join()).update(readFileSync(UNPACK));
   if (finish !== undefined) hash.update(readFileSync(finish));
@@ -38,12 +38,12 @@ export function debianFolder({ name, suite, packages, finish }: Recipe): string 
 }
 
 /** Returns the folder, and builds it if necessary. Throws with the end of the script's output on failure. */
-export function cachedDebian(recipe: Recipe): string {
+export function cachedDebian(recipe: DebianRecipe): string {
   const folder = debianFolder(recipe);
   if (existsSync(folder)) return folder;
   const part = `${folder}.part`;
-  const run = (script: string, ...words: string[]): void => {
-    const { status, stdout, stderr } = spawnSync('sh', [script, part, ...words], { encoding: 'utf8' });
+  const run = (script: string, ...args: string[]): void => {
+    const { status, stdout, stderr } = spawnSync('sh', [script, part, ...args], { encoding: 'utf8' });
     if (status !== 0) throw new Error(`cannot build the Debian image for ${recipe.name}:\n${`${stdout}${stderr}`.slice(-2000)}`);
   };
   rmSync(part, { recursive: true, force: true });

@@ -17,7 +17,7 @@ const NETWORK = '10.93.0';
 const NETWORK_STAGE = ['lib/systemd/system/cloud-init.service', 'lib/systemd/system/cloud-init-network.service'];
 const SCRIPT = fileURLToPath(new URL('machine.sh', import.meta.url));
 
-export interface BootInit {
+export interface LabBootOptions {
   readonly userData: string;
   /** Starts with the link down, until `setLink` brings it up. */
   readonly isUnplugged?: boolean;
@@ -25,7 +25,7 @@ export interface BootInit {
   readonly isUbuntu?: boolean;
 }
 
-export interface Machine {
+export interface LabMachine {
   readonly name: string;
   readonly address: string;
   /** Resolves when the machine has powered off or was killed. */
@@ -35,8 +35,8 @@ export interface Machine {
   read(path: string): string;
   has(path: string): boolean;
   /** Runs a command on the machine and returns its output, or an empty string if the system is not running. */
-  run(...words: string[]): string;
-  plug(isIn: boolean): void;
+  run(...args: string[]): string;
+  setLink(isUp: boolean): void;
   /** Cuts the power. The disk's content is kept. */
   kill(): Promise<void>;
 }
@@ -44,13 +44,13 @@ export interface Machine {
 export interface BootLab {
   /** The address at which machines reach this process. */
   readonly address: string;
-  readonly machines: readonly Machine[];
-  boot(init: BootInit): Machine;
+  readonly machines: readonly LabMachine[];
+  boot(init: LabBootOptions): LabMachine;
   /** Kills all machines and deletes their disks. */
   close(): Promise<void>;
 }
 
-const ip = (...words: string[]): string => execFileSync('ip', words, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
+const ip = (...args: string[]): string => execFileSync('ip', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
 
 /** Throws if the network namespace has any route, because it is then not an isolated one. */
 export function openBootLab(base: string): BootLab {
@@ -59,7 +59,7 @@ export function openBootLab(base: string): BootLab {
   ip('addr', 'add', `${NETWORK}.1/24`, 'dev', BRIDGE);
   ip('link', 'set', BRIDGE, 'up');
   const folder = mkdtempSync(join(tmpdir(), 'quilt-machines-'));
-  const machines: Machine[] = [];
+  const machines: LabMachine[] = [];
   return {
     address: `${NETWORK}.1`,
     machines,
@@ -78,7 +78,12 @@ export function openBootLab(base: string): BootLab {
   };
 }
 
-function boot(base: string, labFolder: string, number: number, { userData, isUnplugged = false, isUbuntu = false }: BootInit): Machine {
+function boot(
+  base: string,
+  labFolder: string,
+  number: number,
+  { userData, isUnplugged = false, isUbuntu = false }: LabBootOptions,
+): LabMachine {
   // Names are never reused, because the cgroups of a killed machine outlive it and systemd-nspawn cannot start in them.
   // With the `vb-` prefix the name is also a link name, which is limited to 15 characters.
   const name = `q${randomBytes(5).toString('hex')}`;
@@ -104,19 +109,19 @@ function boot(base: string, labFolder: string, number: number, { userData, isUnp
   const child = spawn('setpriv', [...guard, 'sh', SCRIPT, base, folder, `--machine=${name}`, `--network-bridge=${BRIDGE}`], {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  let said = '';
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes: Buffer) => (said = (said + bytes).slice(-10_000)));
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes: Buffer) => (output = (output + bytes).slice(-10_000)));
   let isOn = true;
   const ended = new Promise<void>((resolve) =>
     child.once('close', () => {
       isOn = false;
-      removeGroups(name);
-      writeFileSync(join(folder, 'console'), said);
+      removeCgroups(name);
+      writeFileSync(join(folder, 'console'), output);
       resolve();
     }),
   );
-  const plug = (isIn: boolean): void => void ip('link', 'set', `vb-${name}`, isIn ? 'up' : 'down');
-  if (isUnplugged) unplugWhenThere(child, plug);
+  const setLink = (isUp: boolean): void => void ip('link', 'set', `vb-${name}`, isUp ? 'up' : 'down');
+  if (isUnplugged) unplugWhenCreated(child, setLink);
   return {
     name,
     address,
@@ -130,13 +135,13 @@ function boot(base: string, labFolder: string, number: number, { userData, isUnp
         return '';
       }
     },
-    run(...words) {
-      const init = systemOf(child.pid ?? 0);
+    run(...args) {
+      const init = initPidOf(child.pid ?? 0);
       // The caller's PATH lists folders that the machine does not have.
-      const command = ['/usr/bin/env', 'PATH=/usr/sbin:/usr/bin:/sbin:/bin', ...words];
+      const command = ['/usr/bin/env', 'PATH=/usr/sbin:/usr/bin:/sbin:/bin', ...args];
       return init === null ? '' : spawnSync('nsenter', ['--target', String(init), '--all', '--', ...command], { encoding: 'utf8' }).stdout;
     },
-    plug,
+    setLink,
     async kill() {
       child.kill('SIGKILL');
       await ended;
@@ -145,33 +150,33 @@ function boot(base: string, labFolder: string, number: number, { userData, isUnp
 }
 
 /** Removes the empty cgroups that machine.sh created, innermost first. */
-function removeGroups(name: string): void {
+function removeCgroups(name: string): void {
   const folders = ['', 'unified/', 'systemd/'].map((tree) => `/sys/fs/cgroup/${tree}${name}`).filter((path) => existsSync(path));
   if (folders.length > 0) spawnSync('find', [...folders, '-depth', '-type', 'd', '-exec', 'rmdir', '{}', ';']);
 }
 
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 /** systemd-nspawn creates the link shortly after it starts, long before the machine's network is up. */
-function unplugWhenThere(child: ChildProcess, plug: (isIn: boolean) => void): void {
-  const looking = setInterval(() => {
+function unplugWhenCreated(child: ChildProcess, setLink: (isUp: boolean) => void): void {
+  const polling = setInterval(() => {
     try {
-      plug(false);
-      clearInterval(looking);
+      setLink(false);
+      clearInterval(polling);
     } catch {
       // The link does not exist yet.
     }
-  }, LOOK_MS);
-  child.once('close', () => clearInterval(looking));
+  }, POLL_MS);
+  child.once('close', () => clearInterval(polling));
 }
 
 /** Returns the host PID of the machine's init process: the first descendant that is systemd. */
-function systemOf(pid: number): number | null {
+function initPidOf(pid: number): number | null {
   try {
     if (readFileSync(`/proc/${pid}/comm`, 'utf8') === 'systemd\n') return pid;
     for (const task of readdirSync(`/proc/${pid}/task`))
       for (const child of readFileSync(`/proc/${pid}/task/${task}/children`, 'utf8').trim().split(' ').filter(Boolean)) {
-        const found = systemOf(Number(child));
+        const found = initPidOf(Number(child));
         if (found !== null) return found;
       }
   } catch {

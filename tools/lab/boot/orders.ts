@@ -9,16 +9,16 @@ import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
 import { parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
 import { type ProgramBundle, packProgram } from '../../../bootstrap/program-bundle.ts';
 import type { Result } from '../../../node/base/errors.ts';
-import { partsOf } from '../../../node/commands/parts/launch-orders.ts';
+import { fleetPartsOf } from '../../../node/commands/parts/launch-orders.ts';
 import { makeRunId } from '../../../node/commands/parts/operator.ts';
 import { loadCloudType } from '../../../node/runtime/cloud-registry.ts';
 
-export interface ServedProgram {
+export interface LabServedProgram {
   readonly bundle: ProgramBundle;
   readonly server: BundleServer;
 }
 
-export interface OrdersInit extends ServedProgram {
+export interface LabRequestsInit extends LabServedProgram {
   /** Values of `--on`. */
   readonly on: readonly string[];
   readonly ticket: string;
@@ -33,18 +33,18 @@ function unwrap<T>(result: Result<T>): T {
 }
 
 /** `distFolder` is the output of `npm run build`. The archive is written to `folder`. */
-export async function serveProgram(distFolder: string, folder: string, host: string, machines: number): Promise<ServedProgram> {
+export async function serveLabProgram(distFolder: string, folder: string, host: string, machines: number): Promise<LabServedProgram> {
   const outPath = join(folder, 'program.tar.gz');
   const bundle = unwrap(await packProgram({ distFolder, runtimePath: process.execPath, extras: [], outPath }));
   const token = randomBytes(16).toString('hex');
   return { bundle, server: unwrap(await serveBundle({ bundle, host, port: 0, token, machines })) };
 }
 
-export async function ordersFor({ on, ticket, host, lifeMs, bundle, server }: OrdersInit): Promise<readonly FleetPart[]> {
+export async function labLaunchRequests({ on, ticket, host, lifeMs, bundle, server }: LabRequestsInit): Promise<readonly FleetPart[]> {
   const requests = unwrap(parseLaunchRequests(on)).map((request) => ({ ...request, isSeed: false }));
   const types = new Map<string, CloudType>();
   for (const { cloud } of requests) types.set(cloud, unwrap(await loadCloudType(cloud)));
   const typeOf = (name: string): CloudType => types.get(name) as CloudType;
-  const context = { clouds: { typeOf }, runId: makeRunId(), flags: { meshPort: 4001 }, lifeMs, sha256: bundle.sha256, moreFlags: [] };
-  return unwrap(partsOf({ ...context, requests, ticket, paths: server, originsOf: () => [`http://${host}:${server.port}`] }));
+  const context = { clouds: { typeOf }, runId: makeRunId(), flags: { meshPort: 4001 }, lifeMs, sha256: bundle.sha256, extraJoinArgs: [] };
+  return unwrap(fleetPartsOf({ ...context, requests, ticket, paths: server, originsOf: () => [`http://${host}:${server.port}`] }));
 }

@@ -10,7 +10,7 @@ import { childEnvironment } from '../../../node/adapters/environment.ts';
 import { err, out } from '../../../node/adapters/terminal.ts';
 import { EXIT } from '../../../node/base/errors.ts';
 import { baseDebian, missingForBoots, SUITES } from './base.ts';
-import { inOwnNetwork } from './own-network.ts';
+import { inIsolatedNetwork } from './own-network.ts';
 
 const rootPath = fileURLToPath(new URL('../../..', import.meta.url));
 
@@ -44,8 +44,8 @@ function main(): number {
     'test/vitest.config.ts',
     '--no-file-parallelism',
   ];
-  const [program, ...words] = inOwnNetwork([...vitest, ...tests]);
-  const { status } = spawnSync(program, words, {
+  const [program, ...args] = inIsolatedNetwork([...vitest, ...tests]);
+  const { status } = spawnSync(program, args, {
     cwd: rootPath,
     stdio: ['ignore', 'inherit', 'inherit'],
     env: childEnvironment({ QUILT_BOOT_BASE: base, QUILT_BOOT_KILLS: values.kills }),

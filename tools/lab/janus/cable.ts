@@ -5,9 +5,9 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { findExecutable } from '../../../node/commands/parts/doctor-parts.ts';
-import { inOwnNetwork } from '../boot/own-network.ts';
+import { inIsolatedNetwork } from '../boot/own-network.ts';
 
-export interface Cable {
+export interface VethLink {
   /** Address of the end in the namespace, whose device is named `cable`. */
   readonly host: string;
   readonly ownHost: string;
@@ -15,22 +15,22 @@ export interface Cable {
   readonly inside: (command: readonly string[]) => [string, ...string[]];
 }
 
-const LOOK_MS = 100;
-const LOOKS_MAX = 100;
+const POLL_MS = 100;
+const POLLS_MAX = 100;
 
 /** Derives a /30 from the PID, within the range reserved for benchmarks (RFC 2544). */
 const addressOf = (pid: number, end: 1 | 2): string => `198.${18 + ((pid >> 14) & 1)}.${(pid >> 6) & 255}.${(pid & 63) * 4 + end}`;
 
 /** Returns the missing prerequisite for a namespace that runs these programs, or an empty string. */
-export function missingForCable(...programs: string[]): string {
+export function missingForVethLink(...programs: string[]): string {
   const missing = [...programs, 'ip', 'setpriv', 'unshare', 'nsenter'].filter((program) => findExecutable(program) === undefined);
   if (missing.length > 0) return `${missing.join(' and ')} not found`;
   return spawnSync('unshare', ['--net', 'true']).status === 0 ? '' : 'creating network namespaces requires root';
 }
 
-export async function layCable(): Promise<Cable> {
-  const [program, ...words] = inOwnNetwork(['sh', '-c', 'exec sleep infinity >&-']);
-  const holder = spawn(program, words, { stdio: ['ignore', 'pipe', 'ignore'] });
+export async function createVethLink(): Promise<VethLink> {
+  const [program, ...args] = inIsolatedNetwork(['sh', '-c', 'exec sleep infinity >&-']);
+  const holder = spawn(program, args, { stdio: ['ignore', 'pipe', 'ignore'] });
   // The holder closes its output once it is in the namespace.
   await once(holder.stdout.resume(), 'end');
   holder.unref();
@@ -44,9 +44,9 @@ export async function layCable(): Promise<Cable> {
   execFileSync('nsenter', [enter, 'ip', '-batch', '-'], { input: up('cable', host) });
   // The kernel takes up to a second to report the link as up, and no ICE candidate is gathered on it until then.
   const isRunning = (): boolean => String(execFileSync('nsenter', [enter, 'ip', 'link', 'show', 'cable'])).includes('state UP');
-  for (let looks = 0; !isRunning(); looks++) {
-    if (looks === LOOKS_MAX) throw new Error('the veth link to the namespace did not come up');
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+  for (let polls = 0; !isRunning(); polls++) {
+    if (polls === POLLS_MAX) throw new Error('the veth link to the namespace did not come up');
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
   return { host, ownHost, inside: (command) => ['setpriv', '--pdeathsig', 'KILL', 'nsenter', enter, ...command] };
 }

@@ -13,7 +13,7 @@ const libraries = (names: string): string => names.replace(/\w+/g, 'libjanus_$&.
 const TALKING = 'audiolevel_event = true; audio_active_packets = 10; audio_level_average = 50';
 
 /** Returns the files by name. With `isTrickling`, Janus sends its ICE candidates after its session descriptions. */
-export const configuration = (folder: string, isTrickling: boolean): Record<string, string> => ({
+export const janusConfigFiles = (folder: string, isTrickling: boolean): Record<string, string> => ({
   'janus.jcfg': `
 general: { configs_folder = "${folder}"; debug_level = 4; admin_secret = "${ADMIN_SECRET}" }
 media: { ipv6 = false; rtp_port_range = "20000-59999" }

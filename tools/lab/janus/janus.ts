@@ -6,8 +6,8 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { layCable, missingForCable } from './cable.ts';
-import { ADMIN_PORT, ADMIN_SECRET, configuration, SOCKET_PORT } from './configuration.ts';
+import { createVethLink, missingForVethLink } from './cable.ts';
+import { ADMIN_PORT, ADMIN_SECRET, janusConfigFiles, SOCKET_PORT } from './configuration.ts';
 
 export interface Janus {
   readonly pid: number;
@@ -31,14 +31,14 @@ const READY_MS_MAX = 30_000;
 const POLL_MS = 25;
 
 /** Returns the missing prerequisite for starting Janus, or an empty string. */
-export const missingForJanus = (): string => missingForCable('janus');
+export const missingForJanus = (): string => missingForVethLink('janus');
 
 export async function startJanus({ isTrickling = false } = {}): Promise<Janus> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-janus-'));
-  for (const [name, text] of Object.entries(configuration(folder, isTrickling))) writeFileSync(join(folder, name), text);
-  const { host, ownHost, inside } = await layCable();
-  const [program, ...words] = inside(['janus', '-o', '-F', folder]);
-  const child = spawn(program, words);
+  for (const [name, text] of Object.entries(janusConfigFiles(folder, isTrickling))) writeFileSync(join(folder, name), text);
+  const { host, ownHost, inside } = await createVethLink();
+  const [program, ...args] = inside(['janus', '-o', '-F', folder]);
+  const child = spawn(program, args);
   const ended = once(child, 'exit');
   let log = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (log = `${log}${data}`.slice(-LOG_CHARACTERS)));

@@ -12,7 +12,7 @@ import { err, errLines, out } from '../../../node/adapters/terminal.ts';
 const rootPath = fileURLToPath(new URL('../../..', import.meta.url));
 const PACKAGES =
   'python3-keystone python3-nova nova-common nova-api python3-placement placement-common python3-glance glance-common python3-neutron python3-pymysql mariadb-server rabbitmq-server uwsgi-core uwsgi-plugin-python3';
-const PARTS = [
+const REQUIRED_FILES = [
   ...['/usr/bin/keystone-manage', '/usr/bin/keystone-wsgi-public', '/usr/bin/nova-manage', '/usr/bin/nova-api', '/etc/nova/api-paste.ini'],
   ...[
     '/usr/bin/placement-api',
@@ -35,8 +35,8 @@ const VARIABLES = {
   QUILT_TEST_OPENSTACK_METADATA: 'http://127.0.0.1:15775',
 };
 
-function missingParts(): readonly string[] {
-  const absent = PARTS.filter((path) => !existsSync(path));
+function missingPrerequisites(): readonly string[] {
+  const absent = REQUIRED_FILES.filter((path) => !existsSync(path));
   return process.getuid?.() === 0 ? absent : [...absent, 'root privileges'];
 }
 
@@ -51,12 +51,12 @@ function readiness(child: ChildProcess): Promise<boolean> {
 }
 
 async function main(): Promise<number> {
-  const words = process.argv.slice(2);
-  const missing = missingParts();
+  const args = process.argv.slice(2);
+  const missing = missingPrerequisites();
   if (missing.length > 0) {
     err(`SKIPPED, nothing tested: a real OpenStack cannot be started here, ${missing.join(', ')} missing`);
     err(`apt-get install --no-install-recommends ${PACKAGES}`);
-    return words.includes('--required') ? 1 : 0;
+    return args.includes('--required') ? 1 : 0;
   }
   const folder = mkdtempSync(join(tmpdir(), 'quilt-openstack-'));
   out(`starting OpenStack in ${folder}, about a minute`);
@@ -74,7 +74,7 @@ async function main(): Promise<number> {
       errLines(`OpenStack did not start:\n${readFileSync(join(folder, 'log/setup.out'), 'utf8').slice(-3000)}`);
       return 1;
     }
-    const files = words.filter((word) => !word.startsWith('--'));
+    const files = args.filter((arg) => !arg.startsWith('--'));
     const tests = files.length > 0 ? files : ['test/compliance/cloud-openstack-real.test.ts'];
     const config = join(rootPath, 'test', 'vitest.config.ts');
     const { status } = spawnSync(
@@ -90,7 +90,7 @@ async function main(): Promise<number> {
   } finally {
     child.stdin?.end();
     await gone;
-    if (words.includes('--keep')) out(`logs are in ${folder}/log`);
+    if (args.includes('--keep')) out(`logs are in ${folder}/log`);
     else rmSync(folder, { recursive: true, force: true });
   }
 }

@@ -7,7 +7,7 @@ import { existsSync, renameSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { err, out } from '../../../node/adapters/terminal.ts';
 import { EXIT } from '../../../node/base/errors.ts';
-import { kill, type SwarmKit, sleep, until, withSwarmKit } from '../../bench/kit/swarm-kit.ts';
+import { kill, type SwarmHarness, sleep, until, withSwarmHarness } from '../../bench/kit/swarm-kit.ts';
 import { type LabHost, type LabNetwork, missingForNetwork, openNetwork } from '../network.ts';
 import { type ScoutedSwarm, startScoutedSwarm } from '../scouted-swarm.ts';
 
@@ -15,10 +15,10 @@ const STORE_PORT = '6379';
 const POLL_MS = 200;
 const IMPACT_TABLE = /\n.*IMPACT.*(\n.+)+/;
 
-const beside = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
-const say = (text: string): void => err(`demo: ${text}`);
+const siblingPath = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
+const log = (text: string): void => err(`demo: ${text}`);
 
-async function startTarget(kit: SwarmKit, on: LabHost, store: LabHost): Promise<void> {
+async function startTarget(kit: SwarmHarness, on: LabHost, store: LabHost): Promise<void> {
   const own = ['--host', on.address, '--port', '8080', '--sip-port', '5060'];
   const target = kit.start(['target', ...own, '--store-host', store.address, '--store-port', STORE_PORT], on);
   await until('the target listens', () => target.text().includes('"ready"') || null, [target]);
@@ -35,17 +35,17 @@ async function show({ seed, ticket, runFolder }: ScoutedSwarm, keptFolder: strin
   }
 }
 
-async function play(kit: SwarmKit, network: LabNetwork): Promise<number> {
+async function runDemo(kit: SwarmHarness, network: LabNetwork): Promise<number> {
   const a = await network.addHost();
   const b = await network.addHost();
-  const store = kit.start([a.address, STORE_PORT], { entry: beside('store.ts'), inside: a.inside });
+  const store = kit.start([a.address, STORE_PORT], { entry: siblingPath('store.ts'), inside: a.inside });
   try {
     await Promise.all([startTarget(kit, a, a), startTarget(kit, b, a)]);
-    say(`zone a (${a.address}) has a server and the store, zone b (${b.address}) a server; about a minute of calls`);
+    log(`zone a (${a.address}) has a server and the store, zone b (${b.address}) a server; about a minute of calls`);
     const scouts = Object.entries({ a, b }).map(([zone, on]) => ({ on, labels: { host: `server-${zone}`, zone } }));
     const flags = [
       '--scenario',
-      beside('outage.yaml'),
+      siblingPath('outage.yaml'),
       '-e',
       `a=${a.address}`,
       '-e',
@@ -61,7 +61,7 @@ async function play(kit: SwarmKit, network: LabNetwork): Promise<number> {
     if (exitCode === null) return EXIT.stoppedByOperator;
     if (existsSync(swarm.runFolder)) renameSync(swarm.runFolder, keptFolder);
     const left = [a, b].map((host) => host.run(['nft', 'list', 'tables'])).join('');
-    say(left === '' ? `no rule is left on either host; exit ${exitCode}` : `left behind: ${left}`);
+    log(left === '' ? `no rule is left on either host; exit ${exitCode}` : `left behind: ${left}`);
     // Repeat the impact table, because the rest of the summary has scrolled it off the screen.
     out(IMPACT_TABLE.exec(swarm.seed.text())?.[0] ?? '');
     return left === '' ? exitCode : EXIT.internalFault;
@@ -73,14 +73,14 @@ async function play(kit: SwarmKit, network: LabNetwork): Promise<number> {
 async function demo(): Promise<number> {
   const missing = missingForNetwork();
   if (missing !== '') {
-    say(`this needs ${missing}`);
+    log(`this needs ${missing}`);
     return EXIT.badConfiguration;
   }
   const network = await openNetwork();
   try {
-    return await withSwarmKit((kit) => play(kit, network));
+    return await withSwarmHarness((kit) => runDemo(kit, network));
   } catch (error) {
-    say((error as Error).message);
+    log((error as Error).message);
     return EXIT.internalFault;
   } finally {
     network.close();

@@ -4,13 +4,13 @@
 
 import type { EndReason } from '../../../node/core/messages.ts';
 import { observerOf } from '../spec.ts';
-import type { SimNode, World } from '../world.ts';
-import { alarm, type Checker } from './checker.ts';
+import type { SimNode, SimWorld } from '../world.ts';
+import { type Checker, failGuarantee } from './checker.ts';
 
 /** Time for an observer to reconnect and catch up. */
 const RETURN_MS = 15_000;
 
-export function checkAvailability({ spec, runs, nodes }: World): Checker {
+export function checkAvailability({ spec, runs, nodes }: SimWorld): Checker {
   let endedWith: EndReason | null = null;
   const faults = (): string => spec.faults.map(({ kind }) => kind).join(', ') || 'nothing';
   /** The nodes that decided a start, in order. */
@@ -23,7 +23,7 @@ export function checkAvailability({ spec, runs, nodes }: World): Checker {
       // A coordinator that was isolated just as it decided the start has started alone, and restarts with the others.
       if (starters.length > 1 && starters[0] === node) return;
       if (spec.isHarmless && !runs[shard]!.at(-1)!.isFinished)
-        alarm('P4', `shard ${shard} stopped early on ${node.id}, and all that happened was ${faults()}`);
+        failGuarantee('P4', `shard ${shard} stopped early on ${node.id}, and all that happened was ${faults()}`);
     },
     judges(_node, { reason }) {
       endedWith = reason;
@@ -33,9 +33,9 @@ export function checkAvailability({ spec, runs, nodes }: World): Checker {
       const sealedMs = Math.min(...nodes.map(({ ghost }) => ghost.sealedMs).filter((atMs) => atMs >= 0));
       const isBackInTime = spec.healMs + RETURN_MS < sealedMs + spec.timing.observerWaitMs;
       if (spec.isHarmless && observer !== undefined && isBackInTime && observer.exit !== 'pass')
-        alarm('P4', `the observer left with ${observer.exit}, although it was back in time for the verdict`);
+        failGuarantee('P4', `the observer left with ${observer.exit}, although it was back in time for the verdict`);
       if (spec.mustComplete === true && endedWith !== 'completed')
-        alarm('P4', `the run ended with ${endedWith ?? 'no verdict'}, although every lost node had been replaced`);
+        failGuarantee('P4', `the run ended with ${endedWith ?? 'no verdict'}, although every lost node had been replaced`);
     },
   };
 }

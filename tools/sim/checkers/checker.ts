@@ -2,27 +2,27 @@
 // guarantee (P1 to P8). Checkers rely on their own observations (ghost state and true time), not on a node's view of
 // itself.
 
-import type { Effects, NodeEvent, Start } from '../../../node/core/events.ts';
+import type { Effects, NodeEvent, StartEffect } from '../../../node/core/events.ts';
 import type { Claim, NodeId } from '../../../node/core/messages.ts';
 import type { SimNode } from '../world.ts';
 
-export type PromiseName = 'P1' | 'P2' | 'P3' | 'P4' | 'P5' | 'P6' | 'P7';
+export type GuaranteeName = 'P1' | 'P2' | 'P3' | 'P4' | 'P5' | 'P6' | 'P7';
 
 /** A violated guarantee. An exception from the core is reported separately as `crash`, and violates all of them. */
 export class SimAlarm extends Error {
   override readonly name = 'SimAlarm';
-  readonly promise: PromiseName;
-  constructor(promise: PromiseName, message: string) {
+  readonly promise: GuaranteeName;
+  constructor(promise: GuaranteeName, message: string) {
     super(`${promise}: ${message}`);
     this.promise = promise;
   }
 }
 
-export function alarm(promise: PromiseName, message: string): never {
+export function failGuarantee(promise: GuaranteeName, message: string): never {
   throw new SimAlarm(promise, message);
 }
 
-export type JudgeStart = Extract<Start, { what: 'judge' }>;
+export type EvaluateEffect = Extract<StartEffect, { what: 'judge' }>;
 
 export interface Checkers {
   /** Called right after a step, before its effects are performed. */
@@ -33,7 +33,7 @@ export interface Checkers {
   runEnds(node: SimNode, claim: Claim, isFinished: boolean): void;
   /** Called before `node` acknowledges to `to` that it has stored its windows up to `upTo`. */
   acknowledges(node: SimNode, to: NodeId, upTo: number): void;
-  judges(node: SimNode, judge: JudgeStart): void;
+  judges(node: SimNode, judge: EvaluateEffect): void;
   /** Called once per second of true time. */
   audit(): void;
   /** Called when all nodes have exited. */
@@ -42,7 +42,7 @@ export interface Checkers {
 export type Checker = Partial<Checkers>;
 
 /** Combines checkers into one that calls each implemented hook in the given order. */
-export function combine(checkers: readonly Checker[]): Checkers {
+export function combineCheckers(checkers: readonly Checker[]): Checkers {
   const having = <K extends keyof Checkers>(hook: K): Checkers[K][] =>
     checkers.flatMap((checker) => (checker[hook] === undefined ? [] : [checker[hook] as Checkers[K]]));
   const afterStep = having('afterStep');

@@ -3,7 +3,7 @@
 
 import type { Effects, NodeEvent } from '../../../node/core/events.ts';
 import type { Entry } from '../../../node/core/messages.ts';
-import type { NodeGhost, SimNode, World } from '../world.ts';
+import type { NodeGhost, SimNode, SimWorld } from '../world.ts';
 import type { Checker } from './checker.ts';
 
 export const createGhost = (): NodeGhost => ({
@@ -24,7 +24,7 @@ export const createGhost = (): NodeGhost => ({
 });
 
 /** `nowMs` is true time. */
-function learn(node: SimNode, entry: Entry, nowMs: number, isMember: boolean): void {
+function recordEntry(node: SimNode, entry: Entry, nowMs: number, isMember: boolean): void {
   const { ghost } = node;
   ghost.held.set(entry.author, Math.max(ghost.held.get(entry.author) ?? 0, entry.seq));
   if (entry.kind === 'manifest' && ghost.manifestMs < 0) ghost.manifestMs = nowMs;
@@ -40,18 +40,18 @@ function learn(node: SimNode, entry: Entry, nowMs: number, isMember: boolean): v
   }
 }
 
-function relearn(world: World, node: SimNode): void {
+function rebuildFromDisk(world: SimWorld, node: SimNode): void {
   const { ghost } = node;
   ghost.held.clear();
   ghost.lostAtMs.clear();
   ghost.manifestMs = ghost.rosterMs = ghost.doneMs = ghost.sealedMs = -1;
-  for (const entry of node.disk.own) learn(node, entry, world.agenda.nowMs, world.nodeById.has(entry.author));
-  for (const kept of node.disk.kept) learn(node, kept.entry, world.agenda.nowMs, world.nodeById.has(kept.entry.author));
+  for (const entry of node.disk.own) recordEntry(node, entry, world.eventQueue.nowMs, world.nodeById.has(entry.author));
+  for (const kept of node.disk.kept) recordEntry(node, kept.entry, world.eventQueue.nowMs, world.nodeById.has(kept.entry.author));
 }
 
-function hear(world: World, node: SimNode, event: NodeEvent): void {
+function recordContact(world: SimWorld, node: SimNode, event: NodeEvent): void {
   const { ghost } = node;
-  const nowMs = world.agenda.nowMs;
+  const nowMs = world.eventQueue.nowMs;
   if (event.type === 'gossip' && event.gossip.type === 'heartbeat') ghost.contactMs = nowMs;
   if (event.type === 'message' && event.message.type === 'heartbeat') ghost.contactMs = nowMs;
   if (event.type !== 'message' || event.message.type !== 'status-ack') return;
@@ -60,7 +60,7 @@ function hear(world: World, node: SimNode, event: NodeEvent): void {
   if (sentTrueMs <= nowMs + 1) ghost.grantBaseMs = Math.max(ghost.grantBaseMs, sentTrueMs);
 }
 
-function count(world: World, node: SimNode, nowMs: number, effects: Effects): void {
+function count(world: SimWorld, node: SimNode, nowMs: number, effects: Effects): void {
   for (const report of effects.report) {
     if (report.event === 'down') node.ghost.lostAtMs.set(report.node, nowMs);
     if (report.event === 'became-coordinator') world.counts.elections += 1;
@@ -72,16 +72,16 @@ function count(world: World, node: SimNode, nowMs: number, effects: Effects): vo
   }
 }
 
-export function watchGhosts(world: World): Checker {
+export function watchGhosts(world: SimWorld): Checker {
   return {
     afterStep(node, event, effects) {
-      hear(world, node, event);
+      recordContact(world, node, event);
       if (effects.persist.length > 0)
-        for (const entry of effects.persist) learn(node, entry, world.agenda.nowMs, world.nodeById.has(entry.author));
+        for (const entry of effects.persist) recordEntry(node, entry, world.eventQueue.nowMs, world.nodeById.has(entry.author));
       if (effects.keep.length > 0)
-        for (const entry of effects.keep) learn(node, entry, world.agenda.nowMs, world.nodeById.has(entry.author));
+        for (const entry of effects.keep) recordEntry(node, entry, world.eventQueue.nowMs, world.nodeById.has(entry.author));
       if (effects.report.length > 0 || effects.persist.length > 0) count(world, node, event.nowMs, effects);
     },
-    restarted: (node) => relearn(world, node),
+    restarted: (node) => rebuildFromDisk(world, node),
   };
 }

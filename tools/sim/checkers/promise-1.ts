@@ -6,8 +6,8 @@
 import type { Effects, NodeEvent } from '../../../node/core/events.ts';
 import type { NodeId } from '../../../node/core/messages.ts';
 import { DRIFT_MAX } from '../clock.ts';
-import { isUp, type SimNode, type World } from '../world.ts';
-import { alarm, type Checker } from './checker.ts';
+import { isUp, type SimNode, type SimWorld } from '../world.ts';
+import { type Checker, failGuarantee } from './checker.ts';
 
 /** One node's activity in its latest term. */
 interface Term {
@@ -17,7 +17,7 @@ interface Term {
   /** True send time by heartbeat number. */
   readonly heartbeatMs: Map<number, number>;
   /** By node index: the true send time of the latest message that the peer has acknowledged. */
-  readonly heardMs: Float64Array;
+  readonly ackedMs: Float64Array;
 }
 
 const DECISIONS: ReadonlySet<string> = new Set(['roster', 'down', 'committee', 'phase']);
@@ -27,12 +27,12 @@ function newTerm(size: number, term: number): Term {
     term,
     campaignMs: Number.NEGATIVE_INFINITY,
     heartbeatMs: new Map(),
-    heardMs: new Float64Array(size).fill(Number.NEGATIVE_INFINITY),
+    ackedMs: new Float64Array(size).fill(Number.NEGATIVE_INFINITY),
   };
 }
 
-export function checkOneCoordinator(world: World): Checker {
-  const { spec, agenda, nodes, core } = world;
+export function checkOneCoordinator(world: SimWorld): Checker {
+  const { spec, eventQueue, nodes, core } = world;
   const leaseMs = spec.timing.leaseMs * (1 + 2 * DRIFT_MAX) + 5;
   const terms: Term[] = nodes.map(() => newTerm(nodes.length, 0));
   const isActingNow = new Uint8Array(nodes.length);
@@ -45,55 +45,58 @@ export function checkOneCoordinator(world: World): Checker {
     terms[node.index] = fresh;
     return fresh;
   };
-  const heard = (node: SimNode, by: NodeId, atMs: number | undefined): void => {
+  const recordAck = (node: SimNode, by: NodeId, atMs: number | undefined): void => {
     const peer = world.nodeById.get(by);
     if (peer === undefined || atMs === undefined) return;
-    const { heardMs } = terms[node.index]!;
-    if (atMs > heardMs[peer.index]!) heardMs[peer.index] = atMs;
+    const { ackedMs } = terms[node.index]!;
+    if (atMs > ackedMs[peer.index]!) ackedMs[peer.index] = atMs;
   };
   const sent = (node: SimNode, effects: Effects): void => {
     for (const gossip of effects.publish) {
-      if (gossip.type === 'heartbeat') termOf(node, gossip.term).heartbeatMs.set(gossip.heartbeat, agenda.nowMs);
+      if (gossip.type === 'heartbeat') termOf(node, gossip.term).heartbeatMs.set(gossip.heartbeat, eventQueue.nowMs);
     }
     for (const { message } of effects.send) if (message.type === 'vote-request' && !message.pre) campaigned(node, message.term);
   };
   const campaigned = (node: SimNode, term: number): void => {
     const mine = termOf(node, term);
-    if (mine.campaignMs === Number.NEGATIVE_INFINITY) mine.campaignMs = agenda.nowMs;
+    if (mine.campaignMs === Number.NEGATIVE_INFINITY) mine.campaignMs = eventQueue.nowMs;
   };
   const acknowledged = (node: SimNode, event: NodeEvent, effects: Effects): void => {
     const mine = terms[node.index]!;
     if (event.type === 'message') {
       const { message, from } = event;
-      if (message.type === 'status-report' && message.term === mine.term) heard(node, from, mine.heartbeatMs.get(message.heartbeat));
+      if (message.type === 'status-report' && message.term === mine.term) recordAck(node, from, mine.heartbeatMs.get(message.heartbeat));
       if (message.type === 'vote-response' && message.granted && !message.pre && message.term === mine.term)
-        heard(node, from, mine.campaignMs);
+        recordAck(node, from, mine.campaignMs);
     }
     for (const entry of effects.keep) {
       if (entry.kind === 'vote' && entry.body.candidate === node.id && entry.body.term === mine.term)
-        heard(node, entry.author, mine.campaignMs);
+        recordAck(node, entry.author, mine.campaignMs);
     }
   };
   /** Only the committee in force is read from the node. If it were wrong, two nodes would act concurrently, which is also checked. */
   const mustHaveMajority = (node: SimNode, doing: string): void => {
-    const { heardMs } = terms[node.index]!;
+    const { ackedMs } = terms[node.index]!;
     const { voters, outgoing } = node.state!.chain.committee;
     for (const half of outgoing.length === 0 ? [voters] : [voters, outgoing]) {
       let count = 0;
-      for (const voter of half) if (voter === node.id || agenda.nowMs - heardMs[world.nodeById.get(voter)!.index]! <= leaseMs) count += 1;
-      if (count * 2 <= half.length) alarm('P1', `${node.id} ${doing} with ${count} of ${half.length} acknowledgements within the lease`);
+      for (const voter of half)
+        if (voter === node.id || eventQueue.nowMs - ackedMs[world.nodeById.get(voter)!.index]! <= leaseMs) count += 1;
+      if (count * 2 <= half.length)
+        failGuarantee('P1', `${node.id} ${doing} with ${count} of ${half.length} acknowledgements within the lease`);
     }
   };
   const beginsActing = (node: SimNode): void => {
     const claimed = core.coordinatorOf(node.state!);
-    if (claimed === null || claimed.node !== node.id) alarm('P1', `${node.id} acts but names ${claimed?.node ?? 'nobody'} as coordinator`);
+    if (claimed === null || claimed.node !== node.id)
+      failGuarantee('P1', `${node.id} acts but names ${claimed?.node ?? 'nobody'} as coordinator`);
     const actor = actorOfTerm.get(claimed.term);
-    if (actor !== undefined && actor !== node.id) alarm('P1', `${node.id} and ${actor} both act in term ${claimed.term}`);
+    if (actor !== undefined && actor !== node.id) failGuarantee('P1', `${node.id} and ${actor} both act in term ${claimed.term}`);
     actorOfTerm.set(claimed.term, node.id);
     for (const other of nodes) {
       if (other === node || isActingNow[other.index] === 0 || !isUp(other) || other.state === null) continue;
-      if (core.isActing(other.state, other.clock.offsetMs + agenda.nowMs * other.clock.rate))
-        alarm('P1', `${node.id} and ${other.id} act at the same time`);
+      if (core.isActing(other.state, other.clock.offsetMs + eventQueue.nowMs * other.clock.rate))
+        failGuarantee('P1', `${node.id} and ${other.id} act at the same time`);
       isActingNow[other.index] = 0;
     }
   };
@@ -104,8 +107,8 @@ export function checkOneCoordinator(world: World): Checker {
       const isActing = core.isActing(node.state!, event.nowMs);
       if (isActing) {
         mustHaveMajority(node, 'acts');
-        node.ghost.contactMs = agenda.nowMs;
-        node.ghost.grantBaseMs = agenda.nowMs;
+        node.ghost.contactMs = eventQueue.nowMs;
+        node.ghost.grantBaseMs = eventQueue.nowMs;
         if (isActingNow[node.index] === 0) beginsActing(node);
       }
       isActingNow[node.index] = isActing ? 1 : 0;

@@ -5,17 +5,17 @@
 import type { NodeId } from '../../../node/core/messages.ts';
 import { toNodeMs } from '../clock.ts';
 import { pairKey } from '../wan.ts';
-import type { SimNode, World } from '../world.ts';
-import { alarm, type Checker } from './checker.ts';
+import type { SimNode, SimWorld } from '../world.ts';
+import { type Checker, failGuarantee } from './checker.ts';
 
 /** Computing a view digest costs more than a thousand steps, so views are compared only at this interval. */
 const COMPARE_EVERY_S = 12;
 const COMPARED_MAX = 4;
 
 /** Time allowed after healing, for redialing and two rounds of anti-entropy. */
-const settleMs = (world: World): number => 3000 + 2 * world.spec.timing.syncIdleMs;
+const settleMs = (world: SimWorld): number => 3000 + 2 * world.spec.timing.syncIdleMs;
 
-function compareViews(world: World, nodes: readonly SimNode[]): void {
+function compareViews(world: SimWorld, nodes: readonly SimNode[]): void {
   const bySet = new Map<string, SimNode[]>();
   for (const node of nodes) {
     const set = world.core.entrySetDigest(node.state!);
@@ -30,7 +30,7 @@ function compareViews(world: World, nodes: readonly SimNode[]): void {
     for (const other of others) {
       world.counts.viewsCompared += 1;
       if (world.core.viewDigest(other.state!) !== expected)
-        alarm('P2', `${first!.id} and ${other.id} hold the same entries and differ in their view`);
+        failGuarantee('P2', `${first!.id} and ${other.id} hold the same entries and differ in their view`);
     }
   }
 }
@@ -44,35 +44,35 @@ interface Snapshot {
 
 const isListening = (node: SimNode): boolean => node.status === 'live' && node.state !== null;
 
-function takeSnapshot(world: World): Snapshot {
+function takeSnapshot(world: SimWorld): Snapshot {
   const live = world.nodes.filter(isListening);
-  const held = live.map((node) => ({ node, life: node.life, seqs: new Map(node.ghost.held) }));
-  return { atMs: world.agenda.nowMs, held, islandOf: islandsOf(world) };
+  const held = live.map((node) => ({ node, life: node.incarnation, seqs: new Map(node.ghost.held) }));
+  return { atMs: world.eventQueue.nowMs, held, islandOf: islandsOf(world) };
 }
 
 /** A node whose run is over and whose peers have all gone. It exits within the grace period (P5). */
-const isOrphaned = (world: World, node: SimNode): boolean =>
-  world.core.phaseOf(node.state!) !== 'forming' && world.agenda.nowMs - node.ghost.contactMs > 2 * world.spec.timing.leaseMs;
+const isOrphaned = (world: SimWorld, node: SimNode): boolean =>
+  world.core.phaseOf(node.state!) !== 'forming' && world.eventQueue.nowMs - node.ghost.contactMs > 2 * world.spec.timing.leaseMs;
 
 /** Checks that remaining nodes that were connected then and are now hold every entry that any of them held at the snapshot. */
-function checkSnapshot(world: World, snapshot: Snapshot): void {
-  const there = snapshot.held.filter(({ node, life }) => isListening(node) && node.life === life && !isOrphaned(world, node));
+function checkSnapshot(world: SimWorld, snapshot: Snapshot): void {
+  const remaining = snapshot.held.filter(({ node, life }) => isListening(node) && node.incarnation === life && !isOrphaned(world, node));
   const unions = new Map<string, Map<NodeId, number>>();
   const nowOf = islandsOf(world);
   const islandOf = ({ index }: SimNode): string => `${snapshot.islandOf[index]} ${nowOf[index]}`;
-  for (const { node, seqs } of there) {
+  for (const { node, seqs } of remaining) {
     const island = islandOf(node);
     const union = unions.get(island) ?? new Map<NodeId, number>();
     unions.set(island, union);
     for (const [author, seq] of seqs) if (seq > (union.get(author) ?? 0)) union.set(author, seq);
   }
-  for (const { node } of there) {
+  for (const { node } of remaining) {
     for (const [author, seq] of unions.get(islandOf(node))!) {
       const held = node.ghost.held.get(author) ?? 0;
       if (held < seq)
-        alarm(
+        failGuarantee(
           'P2',
-          `${node.id} holds ${author}'s entries up to ${held} of ${seq}, which others held ${Math.round(world.agenda.nowMs - snapshot.atMs)} ms ago`,
+          `${node.id} holds ${author}'s entries up to ${held} of ${seq}, which others held ${Math.round(world.eventQueue.nowMs - snapshot.atMs)} ms ago`,
         );
     }
   }
@@ -80,7 +80,7 @@ function checkSnapshot(world: World, snapshot: Snapshot): void {
 }
 
 /** Returns each node's connected component, as its lowest node index. Once the seeds have exited, late joiners cannot find each other. */
-function islandsOf(world: World): number[] {
+function islandsOf(world: SimWorld): number[] {
   const { network, nodes } = world;
   const { links, opening, size } = network;
   const island = nodes.map(() => -1);
@@ -100,7 +100,7 @@ function islandsOf(world: World): number[] {
   return island;
 }
 
-export function checkConvergence(world: World): Checker {
+export function checkConvergence(world: SimWorld): Checker {
   let audits = 0;
   let snapshot: Snapshot | null = null;
   return {
@@ -108,23 +108,23 @@ export function checkConvergence(world: World): Checker {
       if (
         effects.exit?.exit !== 'quorumLost' ||
         !world.isHealed ||
-        world.agenda.nowMs - world.spec.healMs < settleMs(world) + world.spec.timing.graceMs
+        world.eventQueue.nowMs - world.spec.healMs < settleMs(world) + world.spec.timing.graceMs
       )
         return;
-      if (world.agenda.nowMs - node.ghost.contactMs < world.spec.timing.graceMs) return;
+      if (world.eventQueue.nowMs - node.ghost.contactMs < world.spec.timing.graceMs) return;
       const acting = world.nodes.find(
         (other) =>
-          other !== node && other.status === 'live' && world.core.isActing(other.state!, toNodeMs(other.clock, world.agenda.nowMs)),
+          other !== node && other.status === 'live' && world.core.isActing(other.state!, toNodeMs(other.clock, world.eventQueue.nowMs)),
       );
       if (acting !== undefined && node.bornMs <= world.spec.healMs)
-        alarm('P2', `${node.id} gave up long after the heal, although ${acting.id} leads`);
+        failGuarantee('P2', `${node.id} gave up long after the heal, although ${acting.id} leads`);
     },
     audit() {
       audits += 1;
       if (audits % COMPARE_EVERY_S === 0) compareViews(world, world.nodes.filter(isListening));
       if (!world.isHealed) return;
       if (snapshot === null) snapshot = takeSnapshot(world);
-      else if (world.agenda.nowMs - snapshot.atMs >= settleMs(world)) {
+      else if (world.eventQueue.nowMs - snapshot.atMs >= settleMs(world)) {
         checkSnapshot(world, snapshot);
         snapshot = takeSnapshot(world);
       }

@@ -2,10 +2,10 @@
 // the log. In a run without faults, every shard is claimed exactly once.
 
 import type { Claim } from '../../../node/core/messages.ts';
-import type { SimNode, World } from '../world.ts';
-import { alarm, type Checker } from './checker.ts';
+import type { SimNode, SimWorld } from '../world.ts';
+import { type Checker, failGuarantee } from './checker.ts';
 
-export function checkOneOwner(world: World): Checker {
+export function checkOneOwner(world: SimWorld): Checker {
   const running = new Map<number, { node: SimNode; claim: Claim }>();
   /** The key `node shard.epoch` of every claim written, and the number of claims per shard. */
   const claimed = new Set<string>();
@@ -22,22 +22,25 @@ export function checkOneOwner(world: World): Checker {
       }
     },
     runBegins(node, claim) {
-      world.trace.note(world.agenda.nowMs, `load ${claim.shard}.${claim.epoch} runs on ${node.id}`);
+      world.trace.note(world.eventQueue.nowMs, `load ${claim.shard}.${claim.epoch} runs on ${node.id}`);
       const other = running.get(claim.shard);
       if (other !== undefined)
-        alarm('P3', `shard ${claim.shard} runs on ${other.node.id} (epoch ${other.claim.epoch}) and on ${node.id} (epoch ${claim.epoch})`);
-      if (!claimed.has(keyOf(node, claim))) alarm('P3', `${node.id} runs ${claim.shard}.${claim.epoch} without having claimed it`);
+        failGuarantee(
+          'P3',
+          `shard ${claim.shard} runs on ${other.node.id} (epoch ${other.claim.epoch}) and on ${node.id} (epoch ${claim.epoch})`,
+        );
+      if (!claimed.has(keyOf(node, claim))) failGuarantee('P3', `${node.id} runs ${claim.shard}.${claim.epoch} without having claimed it`);
       running.set(claim.shard, { node, claim });
     },
     runEnds(node, claim) {
-      world.trace.note(world.agenda.nowMs, `load ${claim.shard}.${claim.epoch} ended on ${node.id}`);
+      world.trace.note(world.eventQueue.nowMs, `load ${claim.shard}.${claim.epoch} ended on ${node.id}`);
       if (running.get(claim.shard)?.node === node) running.delete(claim.shard);
     },
     atEnd() {
       if (!world.spec.isFaultFree) return;
       for (const shard of world.spec.plan.shards) {
         const times = timesClaimed.get(shard.id) ?? 0;
-        if (times !== 1) alarm('P3', `shard ${shard.id} was claimed ${times} times in a run without faults`);
+        if (times !== 1) failGuarantee('P3', `shard ${shard.id} was claimed ${times} times in a run without faults`);
       }
     },
   };

@@ -1,14 +1,14 @@
 // Checks P4 (exact load): a run does not start before every shard has an owner, and without faults each shard runs
 // exactly once, in full and on time. report.ts checks that the report shows any load that did not run.
 
-import type { World } from '../world.ts';
-import { alarm, type Checker } from './checker.ts';
+import type { SimWorld } from '../world.ts';
+import { type Checker, failGuarantee } from './checker.ts';
 
 /** Offset estimation is off by half the asymmetry of a round trip, and clocks drift while a shard waits for its start. */
 const START_ERROR_MS = 400;
-const START_ERROR_SHARE = 0.012;
+const START_ERROR_RATIO = 0.012;
 
-export function checkExactLoad(world: World): Checker {
+export function checkExactLoad(world: SimWorld): Checker {
   const { plan } = world.spec;
   let t0TrueMs = -1;
   let endedWith: string | null = null;
@@ -16,12 +16,12 @@ export function checkExactLoad(world: World): Checker {
   const checkStart = (shardId: number): void => {
     const shard = plan.shards[shardId]!;
     const runs = world.runs[shardId]!;
-    if (runs.length !== 1) alarm('P4', `shard ${shardId} ran ${runs.length} times in a run without faults`);
+    if (runs.length !== 1) failGuarantee('P4', `shard ${shardId} ran ${runs.length} times in a run without faults`);
     const [run] = runs;
     const lateMs = run!.beginMs - (t0TrueMs + shard.startMs);
-    if (Math.abs(lateMs) > START_ERROR_MS + shard.startMs * START_ERROR_SHARE)
-      alarm('P4', `shard ${shardId} began ${Math.round(lateMs)} ms after it was due`);
-    if (!run!.isFinished) alarm('P4', `shard ${shardId} was stopped before its end in a run without faults`);
+    if (Math.abs(lateMs) > START_ERROR_MS + shard.startMs * START_ERROR_RATIO)
+      failGuarantee('P4', `shard ${shardId} began ${Math.round(lateMs)} ms after it was due`);
+    if (!run!.isFinished) failGuarantee('P4', `shard ${shardId} was stopped before its end in a run without faults`);
   };
 
   return {
@@ -33,7 +33,7 @@ export function checkExactLoad(world: World): Checker {
           const owned = world.core.ownersOf(node.state!).size;
           const mayLack = world.spec.manifest.onNodeLoss.kind === 'tolerate' && world.counts.downs > 0;
           if (owned !== plan.shards.length && !mayLack)
-            alarm('P4', `${node.id} starts the run with ${owned} of ${plan.shards.length} shards owned`);
+            failGuarantee('P4', `${node.id} starts the run with ${owned} of ${plan.shards.length} shards owned`);
         }
       }
     },
@@ -42,7 +42,7 @@ export function checkExactLoad(world: World): Checker {
     },
     atEnd() {
       if (!world.spec.isFaultFree) return;
-      if (endedWith !== 'completed') alarm('P4', `a run without faults ended with ${endedWith ?? 'nothing'}`);
+      if (endedWith !== 'completed') failGuarantee('P4', `a run without faults ended with ${endedWith ?? 'nothing'}`);
       for (const shard of plan.shards) if (shard.kind === 'endpoints') checkStart(shard.id);
     },
   };

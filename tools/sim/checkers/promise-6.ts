@@ -5,11 +5,11 @@
 import { contiguousUpTo, hasNumber, holesUpTo } from '../../../node/base/number-set.ts';
 import type { MissingWindows } from '../../../node/core/events.ts';
 import type { NodeId } from '../../../node/core/messages.ts';
-import type { Range } from '../../../node/delivery/messages.ts';
+import type { WindowRange } from '../../../node/delivery/messages.ts';
 import { isMerging } from '../delivery.ts';
 import { numbersOf } from '../disk.ts';
-import { isUnheardOf, isUp, type SimNode, type World } from '../world.ts';
-import { alarm, type Checker } from './checker.ts';
+import { isUnknownToSwarm, isUp, type SimNode, type SimWorld } from '../world.ts';
+import { type Checker, failGuarantee } from './checker.ts';
 
 /** A holder of a lost node's windows that restarted or was isolated within this time need not have delivered them yet. */
 const HANDOVER_MS = 12_000;
@@ -17,25 +17,25 @@ const HANDOVER_MS = 12_000;
 const covers = (gaps: readonly MissingWindows[], number: number): boolean =>
   gaps.some((gap) => number >= gap.from && (gap.to === null || number <= gap.to));
 
-const numbersIn = ({ first, last }: Range): number[] => Array.from({ length: last - first + 1 }, (_, index) => first + index);
+const numbersIn = ({ first, last }: WindowRange): number[] => Array.from({ length: last - first + 1 }, (_, index) => first + index);
 
-export function checkNothingLost(world: World): Checker {
-  const { agenda } = world;
+export function checkNothingLost(world: SimWorld): Checker {
+  const { eventQueue } = world;
   /** Nodes that ever claimed a shard. The windows of all others contain no load. */
   const claimers = new Set<NodeId>();
 
   /** A window that was merged with one already counted by another path. Only its author could supply it again. */
-  const isInRefusedGroup = (judge: SimNode, node: SimNode, number: number): boolean =>
-    isMerging(world.spec) && hasNumber(numbersOf(judge.disk.stored, node.id), number);
+  const isInRefusedGroup = (evaluator: SimNode, node: SimNode, number: number): boolean =>
+    isMerging(world.spec) && hasNumber(numbersOf(evaluator.disk.stored, node.id), number);
   /** Returns whether the window is held by another voter that has been up and reachable for long enough. */
-  const isElsewhere = (judge: SimNode, node: SimNode, number: number): boolean => {
-    if (!world.isHealed || agenda.nowMs - world.spec.healMs < HANDOVER_MS) return false;
+  const isElsewhere = (evaluator: SimNode, node: SimNode, number: number): boolean => {
+    if (!world.isHealed || eventQueue.nowMs - world.spec.healMs < HANDOVER_MS) return false;
     return world.nodes.some(
       (peer) =>
-        peer !== judge &&
+        peer !== evaluator &&
         peer.status === 'live' &&
-        agenda.nowMs - peer.bornMs > HANDOVER_MS &&
-        judge.state!.chain.votersEver.has(peer.id) &&
+        eventQueue.nowMs - peer.bornMs > HANDOVER_MS &&
+        evaluator.state!.chain.votersEver.has(peer.id) &&
         hasNumber(numbersOf(peer.disk.stored, node.id), number),
     );
   };
@@ -43,34 +43,35 @@ export function checkNothingLost(world: World): Checker {
   const isSurvivor = (node: SimNode): boolean =>
     node.status === 'live' &&
     world.isHealed &&
-    agenda.nowMs - world.spec.healMs > HANDOVER_MS + world.spec.timing.flushMs &&
+    eventQueue.nowMs - world.spec.healMs > HANDOVER_MS + world.spec.timing.flushMs &&
     node.bornMs <= world.spec.healMs + 1 &&
-    agenda.nowMs - node.ghost.contactMs < world.spec.timing.leaseMs;
+    eventQueue.nowMs - node.ghost.contactMs < world.spec.timing.leaseMs;
   /** Windows that a node recorded after it returned and received no shards contain no load, and may be missing. */
   const hasLoad = (node: SimNode, number: number): boolean => {
     const openedMs = node.ghost.windows[number]?.openedMs ?? Number.POSITIVE_INFINITY;
     return world.runs.some((runs) => runs.some((run) => run.nodeIndex === node.index && run.endMs > openedMs));
   };
-  const checkNode = (judge: SimNode, node: SimNode, gaps: readonly MissingWindows[]): void => {
-    const merged = numbersOf(judge.disk.counted, node.id);
-    const isDone = (judge.ghost.held.get(node.id) ?? 0) > 0 && node.ghost.doneMs >= 0 && isUp(node) && world.isHealed;
+  const checkNode = (evaluator: SimNode, node: SimNode, gaps: readonly MissingWindows[]): void => {
+    const merged = numbersOf(evaluator.disk.counted, node.id);
+    const isDone = (evaluator.ghost.held.get(node.id) ?? 0) > 0 && node.ghost.doneMs >= 0 && isUp(node) && world.isHealed;
     // Windows after `done` contain no load.
     const last = node.ghost.doneMs >= 0 ? node.ghost.doneWindowLast : node.disk.windowLast;
     // A window that is counted after the core requested the evaluation is in the report, which lists only the remaining
     // gaps.
-    for (const { from, to } of judge.delivery?.reportsWaiting === 0 ? gaps : []) {
+    for (const { from, to } of evaluator.delivery?.reportsWaiting === 0 ? gaps : []) {
       const both = merged.intervals.find(({ first, last }) => last >= from && first <= (to ?? last));
-      if (both !== undefined) alarm('P6', `window ${Math.max(both.first, from)} of ${node.id} is in the report and listed as missing`);
+      if (both !== undefined)
+        failGuarantee('P6', `window ${Math.max(both.first, from)} of ${node.id} is in the report and listed as missing`);
     }
     for (const number of holesUpTo(merged, last).flatMap(numbersIn)) {
       const isListed = covers(gaps, number);
       if (!isListed && hasLoad(node, number))
-        alarm('P6', `window ${number} of ${node.id} is neither in the report of ${judge.id} nor listed as missing`);
+        failGuarantee('P6', `window ${number} of ${node.id} is neither in the report of ${evaluator.id} nor listed as missing`);
       world.counts.windowsOfLostNodes += 1;
-      if ((isDone && agenda.nowMs - world.spec.healMs > HANDOVER_MS) || isSurvivor(node))
-        alarm('P6', `window ${number} of surviving ${node.id} is missing in the report of ${judge.id}`);
-      if (isElsewhere(judge, node, number) && !isInRefusedGroup(judge, node, number))
-        alarm('P6', `window ${number} of lost ${node.id} is still held, but missing in the report of ${judge.id}`);
+      if ((isDone && eventQueue.nowMs - world.spec.healMs > HANDOVER_MS) || isSurvivor(node))
+        failGuarantee('P6', `window ${number} of surviving ${node.id} is missing in the report of ${evaluator.id}`);
+      if (isElsewhere(evaluator, node, number) && !isInRefusedGroup(evaluator, node, number))
+        failGuarantee('P6', `window ${number} of lost ${node.id} is still held, but missing in the report of ${evaluator.id}`);
     }
   };
   return {
@@ -80,18 +81,18 @@ export function checkNothingLost(world: World): Checker {
         if (entry.kind !== 'done') continue;
         const closedMs = node.ghost.windows[entry.body.windowLast]?.closedMs ?? -1;
         if (closedMs < node.ghost.loadEndedMs)
-          alarm('P6', `${node.id} is done with window ${entry.body.windowLast}, which closed before its last load stopped`);
+          failGuarantee('P6', `${node.id} is done with window ${entry.body.windowLast}, which closed before its last load stopped`);
       }
     },
     acknowledges(node, to, upTo) {
       const stored = contiguousUpTo(numbersOf(node.disk.stored, to));
-      if (upTo > stored) alarm('P6', `${node.id} acknowledges ${to}'s windows up to ${upTo} but has stored them up to ${stored}`);
+      if (upTo > stored) failGuarantee('P6', `${node.id} acknowledges ${to}'s windows up to ${upTo} but has stored them up to ${stored}`);
     },
-    judges(judge, { missing }) {
+    judges(evaluator, { missing }) {
       for (const node of world.nodes) {
-        if (!judge.ghost.held.has(node.id) || !claimers.has(node.id) || isUnheardOf(judge, node)) continue;
+        if (!evaluator.ghost.held.has(node.id) || !claimers.has(node.id) || isUnknownToSwarm(evaluator, node)) continue;
         const gaps = missing.filter((gap) => gap.node === node.id);
-        checkNode(judge, node, gaps);
+        checkNode(evaluator, node, gaps);
       }
     },
   };

@@ -3,18 +3,19 @@
 // the run.
 
 import type { EndReason } from '../../../node/core/messages.ts';
-import { verifyOrder } from '../authority.ts';
-import type { World } from '../world.ts';
-import { alarm, type Checker } from './checker.ts';
+import { mockVerifyCommand } from '../authority.ts';
+import type { SimWorld } from '../world.ts';
+import { type Checker, failGuarantee } from './checker.ts';
 
-const ORDERS: ReadonlySet<string> = new Set(['manifest', 'stop', 'scale', 'fault']);
+const COMMAND_KINDS: ReadonlySet<string> = new Set(['manifest', 'stop', 'scale', 'fault']);
 const AUDIT_EVERY_S = 5;
 
-export function checkOnlyInvited(world: World): Checker {
+export function checkOnlyInvited(world: SimWorld): Checker {
   let audits = 0;
   let isSealedByMember = false;
   const checkReason = (reason: EndReason | null): void => {
-    if (reason === 'stopped' && world.orders.stops === 0) alarm('P7', 'the run was stopped, but the operator never sent a stop command');
+    if (reason === 'stopped' && world.commands.stops === 0)
+      failGuarantee('P7', 'the run was stopped, but the operator never sent a stop command');
   };
   return {
     afterStep(node, _event, effects) {
@@ -23,22 +24,25 @@ export function checkOnlyInvited(world: World): Checker {
           checkReason(entry.body.reason);
           if (entry.body.phase === 'sealed') isSealedByMember = true;
         }
-        if (ORDERS.has(entry.kind) && !verifyOrder(entry.body as Parameters<typeof verifyOrder>[0]))
-          alarm('P7', `${node.id} accepted a command that the operator did not sign`);
+        if (COMMAND_KINDS.has(entry.kind) && !mockVerifyCommand(entry.body as Parameters<typeof mockVerifyCommand>[0]))
+          failGuarantee('P7', `${node.id} accepted a command that the operator did not sign`);
       }
       for (const entry of effects.keep)
-        if (!world.sealed.has(entry)) alarm('P7', `${node.id} keeps ${entry.author}#${entry.seq}, which its author never sealed`);
+        if (!world.sealed.has(entry)) failGuarantee('P7', `${node.id} keeps ${entry.author}#${entry.seq}, which its author never sealed`);
     },
     judges(_node, judge) {
       if (world.spec.isHarmless && judge.reason !== 'completed')
-        alarm(
+        failGuarantee(
           'P7',
           `the run ended with ${judge.reason}, and all that happened was ${world.spec.faults.map((fault) => fault.kind).join(', ')}`,
         );
     },
     atEnd() {
       if (world.spec.isHarmless && world.counts.judged === 0)
-        alarm('P7', `the run was never evaluated, and all that happened was ${world.spec.faults.map((fault) => fault.kind).join(', ')}`);
+        failGuarantee(
+          'P7',
+          `the run was never evaluated, and all that happened was ${world.spec.faults.map((fault) => fault.kind).join(', ')}`,
+        );
     },
     audit() {
       audits += 1;
@@ -48,14 +52,14 @@ export function checkOnlyInvited(world: World): Checker {
         if (node.status !== 'live' || node.state === null) continue;
         const coordinator = world.core.coordinatorOf(node.state);
         if (coordinator !== null && !world.nodeById.has(coordinator.node))
-          alarm('P7', `${node.id} follows the intruder ${coordinator.node}`);
+          failGuarantee('P7', `${node.id} follows the intruder ${coordinator.node}`);
         // The nodes of a large swarm share one assignment.
         const owners = node.state.assignment === checked ? [] : world.core.ownersOf(node.state).values();
         checked = node.state.assignment;
         for (const { owner } of owners)
-          if (!world.nodeById.has(owner)) alarm('P7', `${node.id} sees a shard owned by the intruder ${owner}`);
+          if (!world.nodeById.has(owner)) failGuarantee('P7', `${node.id} sees a shard owned by the intruder ${owner}`);
         if (!isSealedByMember && world.core.phaseOf(node.state) === 'sealed')
-          alarm('P7', `${node.id} considers the run sealed, but no member sealed it`);
+          failGuarantee('P7', `${node.id} considers the run sealed, but no member sealed it`);
       }
     },
   };

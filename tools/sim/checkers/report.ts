@@ -4,10 +4,10 @@
 // everything must have no further reasons.
 
 import type { Summary } from '../../../node/report/summary-types.ts';
-import { type Account, accountOf, type GroupAccount, loadSpan, STEP_MS } from '../account.ts';
+import { type GroundTruth, type GroupGroundTruth, groundTruthOf, loadSpan, STEP_MS } from '../account.ts';
 import { finalReport } from '../final-report.ts';
-import { isUnheardOf, type SimNode, type World } from '../world.ts';
-import { alarm, type Checker, type JudgeStart } from './checker.ts';
+import { isUnknownToSwarm, type SimNode, type SimWorld } from '../world.ts';
+import { type Checker, type EvaluateEffect, failGuarantee } from './checker.ts';
 
 /**
  * Load that is absent for longer must be reported, except near the start and end of its group. Three whole seconds must
@@ -18,7 +18,7 @@ const SILENT_MS = 4000;
 /** Each node reports levels once per second at a different phase, and the report tolerates two seconds around a change. */
 const BLUR_MS = 3500;
 /** The fraction of a group's endpoints that may fail to start without being reported. */
-const UNSTARTED_SHARE = 0.05;
+const UNSTARTED_FRACTION_MAX = 0.05;
 /** A shard that begins later than this did not run as planned. */
 const LATE_MS = 1000;
 /** A level applies to the second that ends with it, and the seconds of different nodes are not aligned. */
@@ -37,25 +37,25 @@ const DRIFT_PERCENT = 1;
 const steps = (ms: number): number => Math.ceil(ms / STEP_MS);
 
 /** Returns the longest time during which planned endpoints did not run, ignoring the edges of the group's schedule. */
-function awayMs({ wanted, ran }: GroupAccount): number {
+function longestAbsenceMs({ plannedLevels, ran }: GroupGroundTruth): number {
   const edge = steps(BLUR_MS);
   let longest = 0;
   let now = 0;
-  for (let at = edge; at + edge < wanted.length; at++) {
-    const isInside = wanted[at]! > 0 && wanted[at - edge]! > 0 && wanted[at + edge]! > 0;
-    now = isInside && ran[at]! < wanted[at]! ? now + 1 : 0;
+  for (let at = edge; at + edge < plannedLevels.length; at++) {
+    const isInside = plannedLevels[at]! > 0 && plannedLevels[at - edge]! > 0 && plannedLevels[at + edge]! > 0;
+    now = isInside && ran[at]! < plannedLevels[at]! ? now + 1 : 0;
     longest = Math.max(longest, now);
   }
   return longest * STEP_MS;
 }
 
 /** Returns the time for which the report cannot know that everything ran. */
-function doubtfulMs({ wanted, known }: GroupAccount): number {
+function doubtfulMs({ plannedLevels, known }: GroupGroundTruth): number {
   const blur = steps(WINDOW_BLUR_MS);
   let until = -1;
   let count = 0;
-  for (let at = 0; at < wanted.length; at++) {
-    if (known[at]! >= wanted[at]!) continue;
+  for (let at = 0; at < plannedLevels.length; at++) {
+    if (known[at]! >= plannedLevels[at]!) continue;
     const from = Math.max(until, at - blur);
     until = at + blur;
     count += until - from;
@@ -64,83 +64,87 @@ function doubtfulMs({ wanted, known }: GroupAccount): number {
 }
 
 /** Extracts the missing load from the verdict's reasons. */
-function missingTold({ reasons }: Summary['verdict']): { group: string; seconds: number }[] {
+function reportedMissing({ reasons }: Summary['verdict']): { group: string; seconds: number }[] {
   const text = reasons.map(({ message }) => message).join('\n');
   return [...text.matchAll(MISSING_TEXT)]
     .filter(([, percent]) => Number(percent) >= DRIFT_PERCENT)
     .map(([, , group = '', seconds = '']) => ({ group, seconds: Number(seconds.replaceAll(',', '')) }));
 }
 
-function checkMissing({ run, verdict }: Summary, { groups }: Account): void {
+function checkMissing({ run, verdict }: Summary, { groups }: GroundTruth): void {
   const isCompleted = run.end === 'completed';
-  const told = verdict.reasons.filter(({ code }) => MISSING_CODES.has(code)).map(({ message }) => message);
-  const isTold = (group: string): boolean => told.some((text) => text.includes(group) || text.includes(' more group'));
+  const reported = verdict.reasons.filter(({ code }) => MISSING_CODES.has(code)).map(({ message }) => message);
+  const isReported = (group: string): boolean => reported.some((text) => text.includes(group) || text.includes(' more group'));
   for (const account of groups) {
     const { group } = account;
-    const ms = awayMs(account);
-    if (ms > SILENT_MS && !isTold(group)) alarm('P4', `load of ${group} was absent for ${ms} ms, and no reason names it`);
-    if (isCompleted && account.everRan < account.planned * (1 - UNSTARTED_SHARE) && !isTold(group))
-      alarm('P4', `${account.planned - account.everRan} of ${account.planned} endpoints of ${group} never ran, and no reason names it`);
+    const ms = longestAbsenceMs(account);
+    if (ms > SILENT_MS && !isReported(group)) failGuarantee('P4', `load of ${group} was absent for ${ms} ms, and no reason names it`);
+    if (isCompleted && account.everRan < account.planned * (1 - UNSTARTED_FRACTION_MAX) && !isReported(group))
+      failGuarantee(
+        'P4',
+        `${account.planned - account.everRan} of ${account.planned} endpoints of ${group} never ran, and no reason names it`,
+      );
   }
-  for (const { group, seconds } of missingTold(verdict)) {
+  for (const { group, seconds } of reportedMissing(verdict)) {
     const ms = doubtfulMs(groups.find((one) => one.group === group)!);
     // The report extrapolates load that is missing near the start or end of the run to those edges.
     if (1000 * seconds > ms + 1000 + 2 * WINDOW_BLUR_MS)
-      alarm('P4', `the report shows missing load of ${group} for ${seconds} s, but it was absent for only ${ms} ms`);
+      failGuarantee('P4', `the report shows missing load of ${group} for ${seconds} s, but it was absent for only ${ms} ms`);
   }
 }
 
-function checkTotals({ load, integrity }: Summary, { groups }: Account): void {
+function checkTotals({ load, integrity }: Summary, { groups }: GroundTruth): void {
   let discarded = integrity.discardedStarted;
   for (const { group, startsKnown } of groups) {
     const started = load.groups.find((one) => one.group === group)?.started ?? 0;
-    if (started > startsKnown) alarm('P4', `the report has ${started} endpoints of ${group} started, and ${startsKnown} were`);
+    if (started > startsKnown) failGuarantee('P4', `the report has ${started} endpoints of ${group} started, and ${startsKnown} were`);
     discarded -= startsKnown - started;
   }
-  if (discarded !== 0) alarm('P4', `${-discarded} endpoints that were started are neither in the report nor discarded`);
+  if (discarded !== 0) failGuarantee('P4', `${-discarded} endpoints that were started are neither in the report nor discarded`);
 }
 
 /** Checks that every second of load that is not in the report is in one of its gaps. */
-function checkGaps({ integrity }: Summary, judge: SimNode, { unknown }: Account): void {
+function checkGaps({ integrity }: Summary, evaluator: SimNode, { unknown }: GroundTruth): void {
   for (const [node, numbers] of unknown) {
-    if (isUnheardOf(judge, node)) continue;
+    if (isUnknownToSwarm(evaluator, node)) continue;
     const gaps = integrity.gaps.filter((gap) => gap.node === node.id);
     for (const number of numbers) {
       if (!gaps.some(({ from, to }) => number >= from && number <= (to ?? number)))
-        alarm('P6', `window ${number} of ${node.id} is in no gap of the report`);
+        failGuarantee('P6', `window ${number} of ${node.id} is in no gap of the report`);
     }
     const open = gaps.find(({ to }) => to === null);
     const lost = [...numbers].filter((number) => open !== undefined && number >= open.from).length;
     if (open !== undefined && open.seconds !== null && lost > open.seconds + 1)
-      alarm('P6', `${lost} windows with load of ${node.id} are lost, and the report says at most ${open.seconds} s`);
+      failGuarantee('P6', `${lost} windows with load of ${node.id} are lost, and the report says at most ${open.seconds} s`);
   }
 }
 
 /** Endpoints that were lost with their worker must be reported as generator errors, however briefly they were absent. */
-function checkDeaths({ verdict, integrity }: Summary, { tornOff }: Account): void {
-  const isTold = verdict.reasons.some(({ code }) => code === 'generator-errors');
-  if (tornOff > 0 && !isTold && integrity.discardedWindows === 0)
-    alarm('P4', `${tornOff} endpoints were lost with their worker, and no reason reports it`);
+function checkDeaths({ verdict, integrity }: Summary, { lostWithWorker }: GroundTruth): void {
+  const isReported = verdict.reasons.some(({ code }) => code === 'generator-errors');
+  if (lostWithWorker > 0 && !isReported && integrity.discardedWindows === 0)
+    failGuarantee('P4', `${lostWithWorker} endpoints were lost with their worker, and no reason reports it`);
 }
 
 /** Returns whether each shard ran exactly once, from its start to its stop. */
-const isAllDelivered = ({ spec, runs }: World, t0Ms: number): boolean =>
+const isAllDelivered = ({ spec, runs }: SimWorld, t0Ms: number): boolean =>
   spec.plan.shards.every(({ id, kind, startMs }) => {
     const [run, ...more] = runs[id]!;
     return (
-      kind !== 'endpoints' || (run?.isFinished === true && !run.isTornOff && more.length === 0 && run.beginMs - t0Ms - startMs < LATE_MS)
+      kind !== 'endpoints' ||
+      (run?.isFinished === true && !run.isLostWithWorker && more.length === 0 && run.beginMs - t0Ms - startMs < LATE_MS)
     );
   });
 
-function check(world: World, judge: SimNode, start: JudgeStart): void {
-  const summary = finalReport(world, judge, start);
-  const span = loadSpan(judge);
+function check(world: SimWorld, evaluator: SimNode, start: EvaluateEffect): void {
+  const summary = finalReport(world, evaluator, start);
+  const span = loadSpan(evaluator);
   if (span === null) return;
-  const account = accountOf(world, judge, span);
+  const account = groundTruthOf(world, evaluator, span);
   checkTotals(summary, account);
-  checkGaps(summary, judge, account);
+  checkGaps(summary, evaluator, account);
   // The simulated workers do not apply scale commands.
-  if (world.orders.scales > 0) return;
+  if (world.commands.scales > 0) return;
   checkMissing(summary, account);
   checkDeaths(summary, account);
   if (start.reason !== 'completed' || account.hasPause || world.counts.downs > 0) return;
@@ -149,11 +153,14 @@ function check(world: World, judge: SimNode, start: JudgeStart): void {
   if (start.missing.length > 0 && !world.spec.isHarmless) return;
   // A killed node delivers nothing of its open window.
   if (!isAllDelivered(world, span.t0Ms) || account.groups.some(({ startsKnown, everRan }) => startsKnown < everRan)) return;
-  const words = summary.verdict.reasons.filter(({ code }) => !PLAIN_CODES.has(code));
-  if (words.length > 0 || missingTold(summary.verdict).length > 0)
-    alarm('P4', `everything was delivered, and the report says: ${summary.verdict.reasons.map(({ message }) => message).join('; ')}`);
+  const unexpected = summary.verdict.reasons.filter(({ code }) => !PLAIN_CODES.has(code));
+  if (unexpected.length > 0 || reportedMissing(summary.verdict).length > 0)
+    failGuarantee(
+      'P4',
+      `everything was delivered, and the report says: ${summary.verdict.reasons.map(({ message }) => message).join('; ')}`,
+    );
 }
 
-export function checkReport(world: World): Checker {
-  return { judges: (judge, start) => check(world, judge, start) };
+export function checkReport(world: SimWorld): Checker {
+  return { judges: (evaluator, start) => check(world, evaluator, start) };
 }

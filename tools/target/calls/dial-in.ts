@@ -4,14 +4,14 @@
 import { lookup } from 'node:dns/promises';
 import type { UdpNetwork } from '../../../node/media/udp.ts';
 import { createUdpNetwork } from '../../../node/media/udp-network.ts';
-import type { Service } from '../service.ts';
+import type { TargetService } from '../service.ts';
 import { startSip } from '../sip/server.ts';
-import { createMedia, type Media } from './media.ts';
+import { createMediaHub, type MediaHub } from './media.ts';
 
 export interface CallComponents {
-  readonly service: Service;
+  readonly service: TargetService;
   readonly network: UdpNetwork;
-  readonly media: Media;
+  readonly media: MediaHub;
   /** IP literal to listen on. */
   readonly host: string;
 }
@@ -25,13 +25,13 @@ export interface CallServer {
  * Starts the servers and fills in `service.ports`. Returns null if calls are disabled, and rejects with the system
  * error if a port is unavailable.
  */
-export async function startDialIn(service: Service): Promise<CallServer | null> {
+export async function startDialIn(service: TargetService): Promise<CallServer | null> {
   const { clock, options } = service;
   const hasH323 = options.h323Port !== null || options.gatekeeperPort !== null;
   if (options.sip === 'off' && !hasH323) return null;
   const { address: host } = await lookup(options.host);
   const network = createUdpNetwork({ nowMs: clock.nowMs });
-  const media = createMedia(service, network, host);
+  const media = createMediaHub(service, network, host);
   const components = { service, network, media, host };
   const servers: CallServer[] = [];
 

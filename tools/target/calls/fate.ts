@@ -2,12 +2,16 @@
 // availability of the store.
 
 import type { CallStats } from '../counters.ts';
-import type { Service } from '../service.ts';
+import type { TargetService } from '../service.ts';
 
 /** `draw` is in [0, 1). Injected faults are counted. */
-export function fateOf({ settings, isStoreGone }: Service, { injected }: CallStats, draw: number): 'serve' | 'silent' | 'reject' {
+export function callDisposition(
+  { settings, isStoreGone }: TargetService,
+  { injected }: CallStats,
+  draw: number,
+): 'serve' | 'silent' | 'reject' {
   if (draw >= settings.sipSilentRate + settings.sipRejectRate) return isStoreGone ? 'reject' : 'serve';
-  const fate = draw < settings.sipSilentRate ? 'silent' : 'reject';
-  injected[fate] += 1;
-  return fate;
+  const disposition = draw < settings.sipSilentRate ? 'silent' : 'reject';
+  injected[disposition] += 1;
+  return disposition;
 }

@@ -1,11 +1,11 @@
 // Applies the settings rtpLossRate, rtpDuplicateRate, rtpReorderRate and rtpDelayMs to all outgoing RTP. The outcome
 // for the nth packet depends only on the seed, n and the rates. Without impairments, packets go directly to the socket.
 
-import { drawAt, STREAMS } from '../chance.ts';
-import type { Service } from '../service.ts';
+import { drawAt, RANDOM_STREAMS } from '../chance.ts';
+import type { TargetService } from '../service.ts';
 import type { MediaStream } from './media-stream.ts';
 
-export interface WayOut {
+export interface ImpairedRtpSender {
   /** Sends an RTP packet to the stream's remote address, subject to the impairments. The caller may reuse `bytes` after the call. */
   send(stream: MediaStream, bytes: Uint8Array): void;
   close(): void;
@@ -20,7 +20,7 @@ interface Delayed {
 /** Maximum number of delayed packets. Further packets are dropped and counted as lost, as in a full queue. */
 const DELAYED_MAX = 200_000;
 
-export function createWayOut(service: Service): WayOut {
+export function createImpairedRtpSender(service: TargetService): ImpairedRtpSender {
   const { clock, options } = service;
   const delayed: Delayed[] = [];
   let head = 0;
@@ -67,7 +67,7 @@ export function createWayOut(service: Service): WayOut {
   return {
     send(stream, bytes) {
       const { rtpLossRate, rtpDuplicateRate, rtpReorderRate, rtpDelayMs } = service.settings;
-      const draw = drawAt(options.seed, STREAMS.rtpFate, packets++);
+      const draw = drawAt(options.seed, RANDOM_STREAMS.rtpFate, packets++);
       const { injected } = stream.owner.stats;
       const { held } = stream;
       stream.held = null;

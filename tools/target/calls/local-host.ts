@@ -12,7 +12,7 @@ export interface LocalAddress {
   readonly cidr: string | null;
 }
 
-function isNear(peer: string, { cidr, family }: LocalAddress): boolean {
+function isInSubnet(peer: string, { cidr, family }: LocalAddress): boolean {
   const [network = '', prefix = ''] = (cidr ?? '').split('/');
   const list = new BlockList();
   if (cidr !== null) list.addSubnet(network, Number(prefix), family === 'IPv6' ? 'ipv6' : 'ipv4');
@@ -22,7 +22,7 @@ function isNear(peer: string, { cidr, family }: LocalAddress): boolean {
 export function localHostToward(peer: string, addresses: readonly LocalAddress[]): string {
   const family = isIPv6(peer) ? 'IPv6' : 'IPv4';
   const candidates = addresses.filter((each) => each.family === family);
-  const found = candidates.find((each) => isNear(peer, each)) ?? candidates.find(({ internal }) => !internal);
+  const found = candidates.find((each) => isInSubnet(peer, each)) ?? candidates.find(({ internal }) => !internal);
   return found?.address ?? (family === 'IPv6' ? '::1' : '127.0.0.1');
 }
 

@@ -30,7 +30,7 @@ export interface RemotePair {
 
 export interface MediaPorts<Stream> {
   /** Allocates a pair for a stream. Returns null if every pair already has a stream from the same address. */
-  take(stream: Stream, remote: RemotePair | null): Promise<PortPair<Stream> | null>;
+  allocate(stream: Stream, remote: RemotePair | null): Promise<PortPair<Stream> | null>;
   /** Changes the remote address. Returns false if the pair already has a stream from that address. */
   move(pair: PortPair<Stream>, stream: Stream, from: RemotePair | null, to: RemotePair): boolean;
   release(pair: PortPair<Stream>, remote: RemotePair | null): void;
@@ -117,7 +117,7 @@ export function createMediaPorts<Stream>(init: MediaPortsInit<Stream>): MediaPor
   }
 
   return {
-    async take(stream, remote) {
+    async allocate(stream, remote) {
       for (;;) {
         if (isClosed) return null;
         const [longestIdle] = idle;

@@ -1,7 +1,7 @@
 // The state of one RTP session of a call: remote address, negotiated formats and directions, and reception statistics.
 // The call owns it, and media.ts operates on it.
 
-import { bitsAt, STREAMS } from '../chance.ts';
+import { bitsAt, RANDOM_STREAMS } from '../chance.ts';
 import type { CallStats } from '../counters.ts';
 import type { PortPair, RemotePair } from './media-ports.ts';
 import { createReception, type Reception } from './reception.ts';
@@ -62,7 +62,7 @@ export function createStream(seed: number, index: number, plan: StreamPlan, owne
     held: null,
     reception: createReception(),
     eventTimestamp: -1,
-    ssrc: bitsAt(seed, STREAMS.ssrc, index),
+    ssrc: bitsAt(seed, RANDOM_STREAMS.ssrc, index),
     tone: null,
   };
 }

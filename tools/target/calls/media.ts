@@ -3,17 +3,17 @@
 // caller announced are counted as `stranger`.
 
 import type { NetAddress, UdpNetwork } from '../../../node/media/udp.ts';
-import { tick } from '../counters.ts';
-import type { Service } from '../service.ts';
-import { createWayOut } from './impairment.ts';
+import { incrementCount } from '../counters.ts';
+import type { TargetService } from '../service.ts';
+import { createImpairedRtpSender } from './impairment.ts';
 import { createMediaPorts, type MediaPorts, type PortPair, type RemotePair } from './media-ports.ts';
 import { createStream, type MediaStream, type StreamOwner, type StreamPlan } from './media-stream.ts';
 import { createMeetingMedia, isSpeaking, leaveMeeting, type MeetingMedia, payloadTypeFor } from './meeting-media.ts';
 import { recordPacket } from './reception.ts';
-import { answerRtcp } from './rtcp-answer.ts';
+import { respondToRtcp } from './rtcp-answer.ts';
 import { createTonePlayer } from './tone-player.ts';
 
-export interface Media {
+export interface MediaHub {
   /** Opens a stream, or returns null if no port is available. Rejects with the system error if a socket cannot be opened. */
   open(plan: StreamPlan, owner: StreamOwner): Promise<MediaStream | null>;
   /** Applies a renegotiation. Returns false if another stream on the same port has the new address. */
@@ -50,22 +50,22 @@ function readDigit(stream: MediaStream, bytes: Uint8Array, headerBytes: number):
   return DIGITS[bytes[headerBytes]!];
 }
 
-export const createMedia = (service: Service, network: UdpNetwork, host: string): Media => new Hub(service, network, host);
+export const createMediaHub = (service: TargetService, network: UdpNetwork, host: string): MediaHub => new Hub(service, network, host);
 
-class Hub implements Media {
-  readonly #service: Service;
+class Hub implements MediaHub {
+  readonly #service: TargetService;
   readonly #network: UdpNetwork;
-  readonly #wayOut: ReturnType<typeof createWayOut>;
+  readonly #sender: ReturnType<typeof createImpairedRtpSender>;
   readonly #tones: ReturnType<typeof createTonePlayer>;
   readonly #ports: MediaPorts<MediaStream>;
   readonly #meetings = new Map<string, MeetingMedia>();
   #streams = 0;
 
-  constructor(service: Service, network: UdpNetwork, host: string) {
+  constructor(service: TargetService, network: UdpNetwork, host: string) {
     this.#service = service;
     this.#network = network;
-    this.#wayOut = createWayOut(service);
-    this.#tones = createTonePlayer(service, this.#wayOut);
+    this.#sender = createImpairedRtpSender(service);
+    this.#tones = createTonePlayer(service, this.#sender);
     const { sipPortsMax } = service.options;
     this.#ports = createMediaPorts({ network, host, portsMax: sipPortsMax, onPacket: (...packet) => this.#receive(...packet) });
   }
@@ -73,7 +73,7 @@ class Hub implements Media {
   async open(plan: StreamPlan, owner: StreamOwner): Promise<MediaStream | null> {
     const stream = createStream(this.#service.options.seed, this.#streams++, plan, owner);
     stream.remote = this.#remoteOf(plan);
-    stream.pair = await this.#ports.take(stream, stream.remote);
+    stream.pair = await this.#ports.allocate(stream, stream.remote);
     return stream.pair === null ? null : stream;
   }
 
@@ -106,14 +106,14 @@ class Hub implements Media {
 
   stop(): void {
     this.#tones.stop();
-    this.#wayOut.close();
+    this.#sender.close();
     this.#ports.close();
   }
 
   #receive(pair: PortPair<MediaStream>, isRtcpPort: boolean, bytes: Uint8Array, from: NetAddress): void {
     const stream = (isRtcpPort ? pair.rtcpStreams : pair.rtpStreams).get(from.index);
     // Ports are shared by SIP and H.323, so all unknown sources are counted under SIP.
-    if (stream === undefined) tick(this.#service.counters.sip.rtp.rejected, 'stranger');
+    if (stream === undefined) incrementCount(this.#service.counters.sip.rtp.rejected, 'stranger');
     else if (isRtcpPort || isRtcp(bytes)) this.#receiveRtcp(stream, isRtcpPort, bytes);
     else this.#receiveRtp(stream, bytes);
   }
@@ -157,14 +157,14 @@ class Hub implements Media {
     const payloadType = payloadTypeFor(receiver, sender, second & 0x7f);
     if (payloadType === undefined) return;
     bytes[1] = (second & 0x80) | payloadType;
-    this.#wayOut.send(receiver, bytes);
+    this.#sender.send(receiver, bytes);
     bytes[1] = second;
   }
 
   #receiveRtcp(stream: MediaStream, isRtcpPort: boolean, bytes: Uint8Array): void {
     const { pair, remote } = stream;
     if (pair === null || remote === null || isRtcpPort !== (remote.rtcp !== null)) return this.#reject(stream, 'rtcp-port');
-    const answer = answerRtcp(stream, bytes, this.#service.clock.nowMs());
+    const answer = respondToRtcp(stream, bytes, this.#service.clock.nowMs());
     if (answer === null) return this.#reject(stream, 'rtcp');
     stream.owner.stats.rtp.rtcpIn += 1;
     if (answer.length === 0) return;
@@ -179,6 +179,6 @@ class Hub implements Media {
   }
 
   #reject(stream: MediaStream, kind: string): void {
-    tick(stream.owner.stats.rtp.rejected, kind);
+    incrementCount(stream.owner.stats.rtp.rejected, kind);
   }
 }

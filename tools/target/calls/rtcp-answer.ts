@@ -81,7 +81,7 @@ function writeCompound(stream: MediaStream, block: ReportBlock | null, nowMs: nu
 }
 
 /** Returns the response: empty after a BYE, and null for invalid RTCP. */
-export function answerRtcp(stream: MediaStream, bytes: Uint8Array, nowMs: number): Uint8Array | null {
+export function respondToRtcp(stream: MediaStream, bytes: Uint8Array, nowMs: number): Uint8Array | null {
   const compound = readCompound(bytes);
   if (compound === null) return null;
   if (compound.hasBye) return NOTHING;

@@ -2,18 +2,18 @@
 // on a wrong or missing passcode, a full meeting, the end of the meeting, or the removal of the participant. The
 // protocols handle digit transport and hang-up.
 
-import { begin, type CallStats } from '../counters.ts';
-import { addParticipant, type Meeting } from '../meetings.ts';
-import { dismissParticipant, type Service } from '../service.ts';
+import { type CallStats, countStart } from '../counters.ts';
+import { addParticipant, type TargetMeeting } from '../meetings.ts';
+import { dismissParticipant, type TargetService } from '../service.ts';
 
-export type Dismissal = 'meeting' | 'participant' | 'dropped' | 'wrong-pin' | 'no-pin' | 'full';
+export type HangUpReason = 'meeting' | 'participant' | 'dropped' | 'wrong-pin' | 'no-pin' | 'full';
 
 export interface Caller {
   /** The statistics of the caller's protocol. */
   readonly stats: CallStats;
   /** Connects the caller to the meeting's media, once the call is answered and the caller is admitted. */
   join(): void;
-  hangUp(why: Dismissal): void;
+  hangUp(why: HangUpReason): void;
 }
 
 const PIN_DIGITS_MAX = 32;
@@ -21,18 +21,18 @@ const NAME_CHARACTERS_MAX = 200;
 /** A meeting that is created on the first call, so that callers can dial in without creating one. */
 export const OPEN_MEETING = 'echo';
 
-export function dialledMeeting({ meetings: { byId }, counters }: Service, id: string): Meeting | undefined {
+export function dialedMeeting({ meetings: { byId }, counters }: TargetService, id: string): TargetMeeting | undefined {
   if (id === OPEN_MEETING && !byId.has(id)) {
     byId.set(id, { id, title: id, passcode: '0000', participants: new Map() });
-    begin(counters.meetings);
+    countStart(counters.meetings);
   }
   return byId.get(id);
 }
 
 /** A caller's membership in a meeting, from ringing until `leave`. */
 export class Seat {
-  readonly #service: Service;
-  readonly #meeting: Meeting;
+  readonly #service: TargetService;
+  readonly #meeting: TargetMeeting;
   readonly #name: string;
   readonly #caller: Caller;
   #participantId: string | null = null;
@@ -41,7 +41,7 @@ export class Seat {
   #cancelPin: (() => void) | undefined;
   #cancelDrop: (() => void) | undefined;
 
-  constructor(service: Service, meeting: Meeting, name: string, caller: Caller) {
+  constructor(service: TargetService, meeting: TargetMeeting, name: string, caller: Caller) {
     this.#service = service;
     this.#meeting = meeting;
     this.#name = name.slice(0, NAME_CHARACTERS_MAX);
@@ -63,7 +63,7 @@ export class Seat {
     const { clock, settings } = this.#service;
     const caller = this.#caller;
     caller.stats.calls.answered += 1;
-    if (this.#participantId === null) this.#askPin();
+    if (this.#participantId === null) this.#collectPin();
     else caller.join();
     if (settings.sipDropAfterMs === null) return;
     this.#cancelDrop = clock.after(settings.sipDropAfterMs, () => {
@@ -100,7 +100,7 @@ export class Seat {
     dismissParticipant(this.#service, this.#meeting.id, participantId);
   }
 
-  #askPin(): void {
+  #collectPin(): void {
     const { clock, settings } = this.#service;
     this.#pin = '';
     this.#cancelPin = clock.after(settings.sipPinMs, () => {
@@ -110,11 +110,11 @@ export class Seat {
   }
 
   /** Admits the caller, or returns the reason for the rejection. */
-  #enter(passcode: string): Dismissal | null {
+  #enter(passcode: string): HangUpReason | null {
     const { meetings, options, counters, callers } = this.#service;
     const added = addParticipant(meetings, options, this.#meeting.id, this.#name, passcode);
     if (added.ok) {
-      begin(counters.participants);
+      countStart(counters.participants);
       this.#participantId = added.value.id;
       callers.byParticipant.set(added.value.id, this.#caller);
       return null;

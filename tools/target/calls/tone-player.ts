@@ -1,8 +1,8 @@
 // Plays the tone to every joined caller while sipMedia is 'tone'. One timer serves all streams. Packets are scheduled
 // from each stream's start time, so a late timer catches up without drift.
 
-import type { Service } from '../service.ts';
-import type { WayOut } from './impairment.ts';
+import type { TargetService } from '../service.ts';
+import type { ImpairedRtpSender } from './impairment.ts';
 import { formatsOutOf, type MediaStream } from './media-stream.ts';
 import { TONES } from './tone.ts';
 
@@ -16,7 +16,7 @@ const PACKET_MS = 20;
 /** Maximum number of packets to catch up. After a longer pause, older packets are skipped. */
 const BURST_MAX = 5;
 
-export function createTonePlayer(service: Service, wayOut: WayOut): TonePlayer {
+export function createTonePlayer(service: TargetService, sender: ImpairedRtpSender): TonePlayer {
   const streams = new Set<MediaStream>();
   const packet = Buffer.alloc(12 + 160);
 
@@ -38,7 +38,7 @@ export function createTonePlayer(service: Service, wayOut: WayOut): TonePlayer {
       packet.writeUInt32BE(stream.ssrc, 8);
       packet.set(payload, 12);
       tone.sent += 1;
-      wayOut.send(stream, packet);
+      sender.send(stream, packet);
     }
   }
 

@@ -1,33 +1,33 @@
 // One H.323 call at the bridge, from ringing to its end: its seat in a meeting, its streams, and its handling of stack
 // events. A Setup does not announce which media will follow, so every call gets ports for all three kinds.
 
-import type { CallEvent, IncomingCall, Refusal } from '../../../node/h323/types.ts';
-import type { Media } from '../calls/media.ts';
+import type { H323CallEvent, H323IncomingCall, H323RejectReason } from '../../../node/h323/types.ts';
+import type { MediaHub } from '../calls/media.ts';
 import type { MediaStream, StreamOwner } from '../calls/media-stream.ts';
-import { type Caller, type Dismissal, Seat } from '../calls/seat.ts';
-import { begin, end, type H323Stats, tick } from '../counters.ts';
-import type { Meeting } from '../meetings.ts';
-import type { Service } from '../service.ts';
-import { KINDS, localMediaOf, planOf } from './channels.ts';
+import { type Caller, type HangUpReason, Seat } from '../calls/seat.ts';
+import { countEnd, countStart, type H323Stats, incrementCount } from '../counters.ts';
+import type { TargetMeeting } from '../meetings.ts';
+import type { TargetService } from '../service.ts';
+import { BRIDGE_MEDIA_KINDS, localMediaOf, streamPlanOf } from './channels.ts';
 import type { Floors } from './floors.ts';
 
-export interface Bridge {
-  readonly service: Service;
-  readonly media: Media;
+export interface H323Bridge {
+  readonly service: TargetService;
+  readonly media: MediaHub;
   readonly floors: Floors;
-  readonly calls: Set<Call>;
+  readonly calls: Set<H323BridgeCall>;
   /** Number of Setups so far, which is the index of the next fault draw. */
   arrivals: number;
   /** When true, new calls are rejected. */
   isStopping: boolean;
 }
 
-export class Call implements Caller, StreamOwner {
+export class H323BridgeCall implements Caller, StreamOwner {
   readonly stats: H323Stats;
   readonly meetingId: string;
-  readonly #bridge: Bridge;
-  readonly #incoming: IncomingCall;
-  readonly #meeting: Meeting;
+  readonly #bridge: H323Bridge;
+  readonly #incoming: H323IncomingCall;
+  readonly #meeting: TargetMeeting;
   readonly #seat: Seat;
   readonly #streams: MediaStream[] = [];
   #state: 'ringing' | 'answered' | 'joined' | 'ended' = 'ringing';
@@ -36,7 +36,7 @@ export class Call implements Caller, StreamOwner {
   #role: 'outside' | 'viewer' | 'presenter' = 'outside';
   #cancelAnswer: (() => void) | undefined;
 
-  constructor(bridge: Bridge, incoming: IncomingCall, meeting: Meeting) {
+  constructor(bridge: H323Bridge, incoming: H323IncomingCall, meeting: TargetMeeting) {
     this.stats = bridge.service.counters.h323;
     this.meetingId = meeting.id;
     this.#bridge = bridge;
@@ -49,13 +49,13 @@ export class Call implements Caller, StreamOwner {
   async ring(): Promise<void> {
     const { service, media, calls } = this.#bridge;
     calls.add(this);
-    begin(this.stats.calls);
+    countStart(this.stats.calls);
     this.#incoming.listen((event) => this.#receive(event));
-    if (!this.#seat.maybeReserve()) return this.#refuse('busy');
-    const opened = await Promise.allSettled(KINDS.map((kind) => media.open(planOf(kind, [], null), this)));
+    if (!this.#seat.maybeReserve()) return this.#reject('busy');
+    const opened = await Promise.allSettled(BRIDGE_MEDIA_KINDS.map((kind) => media.open(streamPlanOf(kind, [], null), this)));
     for (const each of opened) if (each.status === 'fulfilled' && each.value !== null) this.#streams.push(each.value);
     if (this.#state === 'ended') return this.#closeStreams();
-    if (this.#streams.length < KINDS.length) return this.#refuse('overload');
+    if (this.#streams.length < BRIDGE_MEDIA_KINDS.length) return this.#reject('overload');
     this.#incoming.accept(localMediaOf(this.#streams, this.#incoming.localHost));
     this.#incoming.ring();
     this.#cancelAnswer = service.clock.after(service.settings.sipAnswerDelayMs, () => {
@@ -67,13 +67,13 @@ export class Call implements Caller, StreamOwner {
 
   join(): void {
     this.#state = 'joined';
-    this.#takePart();
+    this.#syncWithMeeting();
   }
 
-  hangUp(why: Dismissal | 'stopped' | 'no-port'): void {
+  hangUp(why: HangUpReason | 'stopped' | 'no-port'): void {
     if (this.#state === 'ended') return;
-    if (this.#state === 'ringing') return this.#refuse(why === 'no-port' ? 'overload' : 'unavailable');
-    tick(this.stats.calls.ended, why);
+    if (this.#state === 'ringing') return this.#reject(why === 'no-port' ? 'overload' : 'unavailable');
+    incrementCount(this.stats.calls.ended, why);
     this.#incoming.hangUp();
     this.#finish();
   }
@@ -82,14 +82,14 @@ export class Call implements Caller, StreamOwner {
     this.#seat.receiveDigit(digit);
   }
 
-  #receive(event: CallEvent): void {
+  #receive(event: H323CallEvent): void {
     if (this.#state === 'ended') return;
     switch (event.kind) {
       case 'channels':
         return this.#followChannels();
       case 'opened':
         this.#isOpened = true;
-        return this.#takePart();
+        return this.#syncWithMeeting();
       case 'input':
         this.stats.digits.input += event.digits.length;
         for (const digit of event.digits) this.onDigit(digit);
@@ -98,7 +98,7 @@ export class Call implements Caller, StreamOwner {
         this.stats.calls.cancelled += 1;
         return this.#finish();
       case 'ended':
-        tick(this.stats.calls.ended, event.by === 'remote' ? 'caller' : event.by);
+        incrementCount(this.stats.calls.ended, event.by === 'remote' ? 'caller' : event.by);
         return this.#finish();
     }
   }
@@ -106,14 +106,14 @@ export class Call implements Caller, StreamOwner {
   #followChannels(): void {
     const channels = this.#incoming.channels();
     for (const stream of this.#streams) {
-      const plan = planOf(stream.plan.kind, channels, stream.plan.remote);
+      const plan = streamPlanOf(stream.plan.kind, channels, stream.plan.remote);
       if (plan.remote !== null && !this.#bridge.media.change(stream, plan)) return this.hangUp('no-port');
     }
-    this.#takePart();
+    this.#syncWithMeeting();
   }
 
   /** Updates the meeting's media and floor from the participant's channels. */
-  #takePart(): void {
+  #syncWithMeeting(): void {
     if (this.#state !== 'joined') return;
     const { media, floors } = this.#bridge;
     for (const stream of this.#streams) if (stream.remote !== null && !stream.isJoined) media.join(stream);
@@ -127,8 +127,8 @@ export class Call implements Caller, StreamOwner {
     floors.take(this.#meeting, this.#incoming);
   }
 
-  #refuse(why: Refusal): void {
-    tick(this.stats.calls.rejected, why);
+  #reject(why: H323RejectReason): void {
+    incrementCount(this.stats.calls.rejected, why);
     this.#incoming.reject(why);
     this.#finish();
   }
@@ -139,7 +139,7 @@ export class Call implements Caller, StreamOwner {
     this.#closeStreams();
     this.#bridge.floors.leave(this.#meeting, this.#incoming);
     this.#bridge.calls.delete(this);
-    end(this.stats.calls);
+    countEnd(this.stats.calls);
     this.#seat.leave();
   }
 

@@ -3,7 +3,7 @@
 // previous presenter. The media hub forwards the packets.
 
 import type { H323Call } from '../../../node/h323/types.ts';
-import type { Meeting } from '../meetings.ts';
+import type { TargetMeeting } from '../meetings.ts';
 
 type Member = Pick<H323Call, 'setContent'>;
 
@@ -13,16 +13,16 @@ interface Floor {
 }
 
 export class Floors {
-  readonly #floors = new WeakMap<Meeting, Floor>();
+  readonly #floors = new WeakMap<TargetMeeting, Floor>();
 
-  enter(meeting: Meeting, member: Member): void {
+  enter(meeting: TargetMeeting, member: Member): void {
     const floor = this.#floors.get(meeting) ?? { members: new Set(), presenter: null };
     this.#floors.set(meeting, floor);
     floor.members.add(member);
     if (floor.presenter !== null) member.setContent(true);
   }
 
-  take(meeting: Meeting, member: Member): void {
+  take(meeting: TargetMeeting, member: Member): void {
     const floor = this.#floors.get(meeting);
     if (floor === undefined) return;
     // When the presenter changes, only the previous presenter is not yet a viewer.
@@ -31,14 +31,14 @@ export class Floors {
     for (const viewer of viewers) if (viewer !== member) viewer.setContent(true);
   }
 
-  release(meeting: Meeting, member: Member): void {
+  release(meeting: TargetMeeting, member: Member): void {
     const floor = this.#floors.get(meeting);
     if (floor?.presenter !== member) return;
     floor.presenter = null;
     for (const viewer of floor.members) if (viewer !== member) viewer.setContent(false);
   }
 
-  leave(meeting: Meeting, member: Member): void {
+  leave(meeting: TargetMeeting, member: Member): void {
     this.release(meeting, member);
     this.#floors.get(meeting)?.members.delete(member);
   }

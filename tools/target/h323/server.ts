@@ -2,63 +2,63 @@
 // It decides which Setups are accepted and into which meeting; call.ts handles the rest.
 
 import { createH323Stack } from '../../../node/h323/stack.ts';
-import type { Alias, H323StackInit, IncomingCall, Refusal } from '../../../node/h323/types.ts';
+import type { H323Alias, H323IncomingCall, H323RejectReason, H323StackInit } from '../../../node/h323/types.ts';
 import { createTimers } from '../../../node/worker/timers.ts';
 import type { CallComponents, CallServer } from '../calls/dial-in.ts';
-import { fateOf } from '../calls/fate.ts';
+import { callDisposition } from '../calls/fate.ts';
 import { createLocalHosts } from '../calls/local-host.ts';
-import { dialledMeeting, OPEN_MEETING } from '../calls/seat.ts';
-import { drawAt, STREAMS } from '../chance.ts';
+import { dialedMeeting, OPEN_MEETING } from '../calls/seat.ts';
+import { drawAt, RANDOM_STREAMS } from '../chance.ts';
 import { drain } from '../clock.ts';
-import { tick } from '../counters.ts';
-import type { Meeting } from '../meetings.ts';
-import type { Service } from '../service.ts';
-import { type Bridge, Call } from './call.ts';
+import { incrementCount } from '../counters.ts';
+import type { TargetMeeting } from '../meetings.ts';
+import type { TargetService } from '../service.ts';
+import { type H323Bridge, H323BridgeCall } from './call.ts';
 import { Floors } from './floors.ts';
 import { startGatekeeper } from './gatekeeper/gatekeeper.ts';
 import type { Gatekeeper } from './gatekeeper/types.ts';
 
-type Surroundings = Pick<H323StackInit, 'clock' | 'wallMs' | 'network' | 'host'>;
+type StackEnvironment = Pick<H323StackInit, 'clock' | 'wallMs' | 'network' | 'host'>;
 
 /** Room systems dial `ID`, `ID@HOST` or `h323:ID@HOST`. A call to the bare address joins the open meeting. */
-function meetingOf(service: Service, aliases: readonly Alias[]): Meeting | undefined {
+function meetingOf(service: TargetService, aliases: readonly H323Alias[]): TargetMeeting | undefined {
   const ids = aliases.length === 0 ? [OPEN_MEETING] : aliases.map(({ text }) => text.replace(/^h323:|@.*/gi, ''));
-  return ids.map((id) => dialledMeeting(service, id)).find((meeting) => meeting !== undefined);
+  return ids.map((id) => dialedMeeting(service, id)).find((meeting) => meeting !== undefined);
 }
 
-function judge(bridge: Bridge, incoming: IncomingCall): Meeting | Refusal | 'silent' {
+function routeSetup(bridge: H323Bridge, incoming: H323IncomingCall): TargetMeeting | H323RejectReason | 'silent' {
   const { service } = bridge;
   const { options, counters } = service;
-  const fate = fateOf(service, counters.h323, drawAt(options.seed, STREAMS.h323Fate, bridge.arrivals++));
-  if (fate === 'silent') return fate;
-  if (fate === 'reject' || bridge.isStopping) return 'unavailable';
+  const disposition = callDisposition(service, counters.h323, drawAt(options.seed, RANDOM_STREAMS.h323Fate, bridge.arrivals++));
+  if (disposition === 'silent') return disposition;
+  if (disposition === 'reject' || bridge.isStopping) return 'unavailable';
   const meeting = meetingOf(service, incoming.to);
   if (meeting === undefined) return 'not-found';
   return meeting.participants.size >= options.participantsMax ? 'busy' : meeting;
 }
 
-function receiveSetup(bridge: Bridge, incoming: IncomingCall): void {
-  const verdict = judge(bridge, incoming);
-  if (typeof verdict === 'object') return void new Call(bridge, incoming, verdict).ring();
+function receiveSetup(bridge: H323Bridge, incoming: H323IncomingCall): void {
+  const verdict = routeSetup(bridge, incoming);
+  if (typeof verdict === 'object') return void new H323BridgeCall(bridge, incoming, verdict).ring();
   if (verdict === 'silent') return incoming.listen(() => {});
-  tick(bridge.service.counters.h323.calls.rejected, verdict);
+  incrementCount(bridge.service.counters.h323.calls.rejected, verdict);
   incoming.reject(verdict);
 }
 
-function openGatekeeper(service: Service, surroundings: Surroundings, port: number, bridgePort: number): Promise<Gatekeeper> {
+function openGatekeeper(service: TargetService, environment: StackEnvironment, port: number, bridgePort: number): Promise<Gatekeeper> {
   const { options, counters } = service;
   return startGatekeeper({
-    ...surroundings,
+    ...environment,
     port,
     bridgePort,
-    localHost: createLocalHosts(surroundings.host),
+    localHost: createLocalHosts(environment.host),
     isRoom: (alias) => meetingOf(service, [alias]) !== undefined,
     isRouted: options.gatekeeperMode === 'routed',
     password: options.gatekeeperAuth === 'on' ? options.sipPassword : null,
     bitsPerSecondMax: options.gatekeeperKbps === null ? null : options.gatekeeperKbps * 1000,
     registrationsMax: options.sipBindingsMax,
     callsMax: options.sipCallsMax,
-    onCount: (kind) => tick(counters.h323.gatekeeper, kind),
+    onCount: (kind) => incrementCount(counters.h323.gatekeeper, kind),
   });
 }
 
@@ -72,15 +72,15 @@ export async function startH323({ service, network, media, host }: CallComponent
       throw error;
     },
   });
-  const surroundings: Surroundings = { clock: timers, wallMs: () => clock.epochMs + clock.nowMs(), network, host };
-  const bridge: Bridge = { service, media, floors: new Floors(), calls: new Set(), arrivals: 0, isStopping: false };
+  const environment: StackEnvironment = { clock: timers, wallMs: () => clock.epochMs + clock.nowMs(), network, host };
+  const bridge: H323Bridge = { service, media, floors: new Floors(), calls: new Set(), arrivals: 0, isStopping: false };
   let draws = 0;
   const stack = createH323Stack({
-    ...surroundings,
-    random: () => drawAt(options.seed, STREAMS.h323Stack, draws++),
+    ...environment,
+    random: () => drawAt(options.seed, RANDOM_STREAMS.h323Stack, draws++),
     product: 'quilt-swarm target',
     limits: { calls: options.sipCallsMax },
-    onCount: (kind, count) => tick(counters.h323.ignored, kind, count),
+    onCount: (kind, count) => incrementCount(counters.h323.ignored, kind, count),
   });
   let gatekeeper: Gatekeeper | undefined;
 
@@ -103,7 +103,7 @@ export async function startH323({ service, network, media, host }: CallComponent
     });
     ports.h323 = terminal.address!.port;
     if (options.gatekeeperPort !== null) {
-      gatekeeper = await openGatekeeper(service, surroundings, options.gatekeeperPort, ports.h323);
+      gatekeeper = await openGatekeeper(service, environment, options.gatekeeperPort, ports.h323);
       ports.gatekeeper = gatekeeper.port;
     }
   } catch (error) {

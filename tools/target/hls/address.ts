@@ -4,21 +4,21 @@
 
 import { type Container, RENDITIONS, type Rendition } from './renditions.ts';
 
-export const KINDS = ['live', 'event', 'vod'] as const;
-export type StreamKind = (typeof KINDS)[number];
+export const STREAM_KINDS = ['live', 'event', 'vod'] as const;
+export type StreamKind = (typeof STREAM_KINDS)[number];
 
-export const FEATURES = ['cmaf', 'll', 'aes', 'cuts', 'ranges', 'token', 'cookie'] as const;
-export type Feature = (typeof FEATURES)[number];
+export const STREAM_FEATURES = ['cmaf', 'll', 'aes', 'cuts', 'ranges', 'token', 'cookie'] as const;
+export type StreamFeature = (typeof STREAM_FEATURES)[number];
 
-export interface Stream {
+export interface HlsStream {
   /** The canonical name, independent of the order of the features. */
   readonly name: string;
   readonly kind: StreamKind;
-  readonly has: ReadonlySet<Feature>;
+  readonly has: ReadonlySet<StreamFeature>;
   readonly container: Container;
 }
 
-export type Wanted =
+export type StreamResource =
   | { readonly kind: 'master' }
   | { readonly kind: 'key'; readonly group: number }
   | { readonly kind: 'playlist' | 'init'; readonly rendition: Rendition }
@@ -33,19 +33,19 @@ export const GROUP_SEGMENTS = 10;
  * Features that cannot be combined with partial segments, because they encrypt or address whole segments. VOD has no
  * live edge and is excluded too.
  */
-const NOT_WITH_PARTS: readonly Feature[] = ['aes', 'ranges'];
+const NOT_WITH_PARTS: readonly StreamFeature[] = ['aes', 'ranges'];
 
-function streamOf(name: string): Stream | undefined {
+function streamOf(name: string): HlsStream | undefined {
   const [first = '', ...words] = name.split('-');
-  const kind = KINDS.find((each) => each === first);
-  const features = FEATURES.filter((each) => words.includes(each));
+  const kind = STREAM_KINDS.find((each) => each === first);
+  const features = STREAM_FEATURES.filter((each) => words.includes(each));
   if (kind === undefined || features.length !== words.length) return undefined;
   const has = new Set(features);
   if (has.has('ll') && (kind === 'vod' || NOT_WITH_PARTS.some((each) => has.has(each)))) return undefined;
   return { name: [kind, ...features].join('-'), kind, has, container: has.has('cmaf') ? 'm4s' : 'ts' };
 }
 
-function wantedOf(stream: Stream, file: string): Wanted | undefined {
+function resourceOf(stream: HlsStream, file: string): StreamResource | undefined {
   if (file === 'master.m3u8') return { kind: 'master' };
   const key = /^key-(\d{1,12})$/.exec(file);
   if (key !== null) return stream.has.has('aes') ? { kind: 'key', group: Number(key[1]) } : undefined;
@@ -62,10 +62,10 @@ function wantedOf(stream: Stream, file: string): Wanted | undefined {
 }
 
 /** Returns the stream and resource that a path refers to, or undefined if there is none. */
-export function findWanted(path: string): { readonly stream: Stream; readonly wanted: Wanted } | undefined {
+export function resolveStreamPath(path: string): { readonly stream: HlsStream; readonly wanted: StreamResource } | undefined {
   const slash = path.indexOf('/', 1);
   const stream = streamOf(path.slice(1, slash));
-  const wanted = stream === undefined ? undefined : wantedOf(stream, path.slice(slash + 1));
+  const wanted = stream === undefined ? undefined : resourceOf(stream, path.slice(slash + 1));
   return stream === undefined || wanted === undefined ? undefined : { stream, wanted };
 }
 

@@ -5,34 +5,34 @@
 import { BitWriter } from '../../../node/wire/pictures/bits.ts';
 
 /** Luma and the two chroma components, 8 bits each. */
-export type Colour = readonly [luma: number, blue: number, red: number];
+export type YuvColor = readonly [luma: number, blue: number, red: number];
 
-export interface Picture {
+export interface SolidFrame {
   readonly width: number;
   readonly height: number;
-  readonly colour: Colour;
+  readonly color: YuvColor;
 }
 
 /** Macroblock size in pixels. */
 const MACROBLOCK = 16;
 
 /** level_idc 3.1, which supports 1280 x 720 at 25 frames per second. */
-export const LEVEL = 31;
-export const PROFILE = 66;
+export const H264_LEVEL = 31;
+export const H264_PROFILE = 66;
 /** constraint_set0 and 1: constrained baseline, which every decoder supports. */
-export const CONSTRAINTS = 0xc0;
+export const H264_CONSTRAINTS = 0xc0;
 
-const columnsOf = ({ width }: Picture): number => Math.ceil(width / MACROBLOCK);
-const rowsOf = ({ height }: Picture): number => Math.ceil(height / MACROBLOCK);
+const columnsOf = ({ width }: SolidFrame): number => Math.ceil(width / MACROBLOCK);
+const rowsOf = ({ height }: SolidFrame): number => Math.ceil(height / MACROBLOCK);
 
 /** Returns the SPS and PPS: 8-bit frame numbers, output in decoding order, and one reference frame. */
-export function parameterSets(picture: Picture): readonly [sequence: Buffer, picture: Buffer] {
+export function parameterSets(picture: SolidFrame): readonly [sequence: Buffer, picture: Buffer] {
   const cropRight = (columnsOf(picture) * MACROBLOCK - picture.width) / 2;
   const cropBottom = (rowsOf(picture) * MACROBLOCK - picture.height) / 2;
   const sequence = new BitWriter()
-    .bits(PROFILE, 8)
-    .bits(CONSTRAINTS, 8)
-    .bits(LEVEL, 8)
+    .bits(H264_PROFILE, 8)
+    .bits(H264_CONSTRAINTS, 8)
+    .bits(H264_LEVEL, 8)
     .golomb(0, 4, 2, 1)
     .bits(0, 1)
     .golomb(columnsOf(picture) - 1, rowsOf(picture) - 1)
@@ -44,7 +44,7 @@ export function parameterSets(picture: Picture): readonly [sequence: Buffer, pic
 }
 
 /** Returns an IDR frame. `parity` (0 or 1) must differ from that of the previous key frame, so that a decoder can distinguish them. */
-export function keyFrame(picture: Picture, parity: number): Buffer {
+export function keyFrame(picture: SolidFrame, parity: number): Buffer {
   // An intra slice. Both values of idr_pic_id take three bits, so all key frames have the same length.
   const writer = new BitWriter()
     .golomb(0, 7, 0)
@@ -53,7 +53,7 @@ export function keyFrame(picture: Picture, parity: number): Buffer {
     .bits(0, 2)
     .golomb(0);
   writer.golomb(25).align();
-  const [luma, blue, red] = picture.colour;
+  const [luma, blue, red] = picture.color;
   for (const [value, count] of [
     [luma, 256],
     [blue, 64],
@@ -74,7 +74,7 @@ export function keyFrame(picture: Picture, parity: number): Buffer {
 }
 
 /** Returns frame `index` after a key frame, which repeats the previous frame. */
-export function repeatFrame(picture: Picture, index: number): Buffer {
+export function repeatFrame(picture: SolidFrame, index: number): Buffer {
   return new BitWriter()
     .golomb(0, 5, 0)
     .bits(index & 0xff, 8)

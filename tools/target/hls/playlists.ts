@@ -1,12 +1,12 @@
 // Formats HLS playlists (RFC 8216 and draft-pantos-hls-rfc8216bis) with the tags that a stream's features require. The
 // timeline determines which segments exist.
 
-import { GROUP_SEGMENTS, type Stream } from './address.ts';
-import { bytesUntil, FRAME_MS, partsOf, RENDITIONS, type Rendition } from './renditions.ts';
-import { beganAtMs, type Span, type Timeline } from './timeline.ts';
+import { GROUP_SEGMENTS, type HlsStream } from './address.ts';
+import { bytesUntil, FRAME_MS, partsPerSegment, RENDITIONS, type Rendition } from './renditions.ts';
+import { type HlsTimeline, type SegmentRange, segmentStartMs } from './timeline.ts';
 
 /** A placeholder for each viewer's token. */
-export const TOKEN_PLACE = '%TOKEN%';
+export const TOKEN_PLACEHOLDER = '%TOKEN%';
 
 /** Returns the size after PKCS#7 padding, which adds a full block to aligned input. */
 export const encryptedBytes = (bytes: number): number => bytes + 16 - (bytes % 16);
@@ -22,19 +22,19 @@ const PART_TARGETS = 3;
 const HOLD_BACK_PARTS = 3;
 
 const seconds = (frames: number): string => ((frames * FRAME_MS) / 1_000).toFixed(3);
-const uriOf = ({ has }: Stream, file: string): string => (has.has('token') ? `${file}?token=${TOKEN_PLACE}` : file);
+const uriOf = ({ has }: HlsStream, file: string): string => (has.has('token') ? `${file}?token=${TOKEN_PLACEHOLDER}` : file);
 
-export function masterPlaylist(stream: Stream): string {
+export function masterPlaylist(stream: HlsStream): string {
   const isTrackEach = stream.container === 'm4s';
-  const sound = RENDITIONS.find(({ picture }) => picture === null)!;
+  const sound = RENDITIONS.find(({ video }) => video === null)!;
   const soundUri = `,URI="${uriOf(stream, `${sound.name}/index.m3u8`)}"`;
   const alternative = (name: string, language: string, isDefault: boolean, uri: string): string =>
     `#EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID="sound",NAME="${name}",LANGUAGE="${language}",DEFAULT=${isDefault ? 'YES' : 'NO'},AUTOSELECT=YES,CHANNELS="2"${uri}`;
   const variants = RENDITIONS.flatMap((rendition) => {
-    const { name, kbps, picture } = rendition;
-    if (picture === null) return [];
+    const { name, kbps, video } = rendition;
+    if (video === null) return [];
     const bandwidth = 1_000 * (kbps + (isTrackEach ? sound.kbps : 0));
-    const look = `RESOLUTION=${picture.width}x${picture.height},FRAME-RATE=${(1_000 / FRAME_MS).toFixed(3)}`;
+    const look = `RESOLUTION=${video.width}x${video.height},FRAME-RATE=${(1_000 / FRAME_MS).toFixed(3)}`;
     const about = `BANDWIDTH=${bandwidth},AVERAGE-BANDWIDTH=${bandwidth},CODECS="${CODECS.picture},${CODECS.sound}",${look},AUDIO="sound"`;
     return [`#EXT-X-STREAM-INF:${about}`, uriOf(stream, `${name}/index.m3u8`)];
   });
@@ -52,19 +52,19 @@ export function masterPlaylist(stream: Stream): string {
 }
 
 export interface PlaylistContext {
-  readonly timeline: Timeline;
-  readonly stream: Stream;
+  readonly timeline: HlsTimeline;
+  readonly stream: HlsStream;
   readonly rendition: Rendition;
-  readonly span: Span;
+  readonly span: SegmentRange;
 }
 
-function versionOf({ has, container }: Stream): number {
+function versionOf({ has, container }: HlsStream): number {
   if (has.has('ll')) return 9;
   if (container === 'm4s') return 7;
   return has.has('ranges') ? 4 : 3;
 }
 
-const targetSeconds = ({ cut }: Timeline): number => Math.ceil((cut.segmentFrames * FRAME_MS) / 1_000);
+const targetSeconds = ({ cut }: HlsTimeline): number => Math.ceil((cut.segmentFrames * FRAME_MS) / 1_000);
 
 function headOf({ timeline, stream, span }: PlaylistContext): string[] {
   const { cut } = timeline;
@@ -101,9 +101,10 @@ function segmentLines(context: PlaylistContext, number: number, isFirst: boolean
   if (stream.has.has('aes') && (isFirst || inGroup === 0)) {
     lines.push(`#EXT-X-KEY:METHOD=AES-128,URI="${uriOf(stream, `../key-${group}`)}"`);
   }
-  if (stream.kind !== 'vod') lines.push(`#EXT-X-PROGRAM-DATE-TIME:${new Date(beganAtMs(timeline, stream, number)).toISOString()}`);
+  if (stream.kind !== 'vod') lines.push(`#EXT-X-PROGRAM-DATE-TIME:${new Date(segmentStartMs(timeline, stream, number)).toISOString()}`);
   const partsFrom = span.end - (PART_TARGETS * 1_000 * targetSeconds(timeline)) / (segmentFrames * FRAME_MS);
-  if (stream.has.has('ll') && !span.isEnded && number >= partsFrom) lines.push(...partLines(context, number, partsOf(timeline.cut)));
+  if (stream.has.has('ll') && !span.isEnded && number >= partsFrom)
+    lines.push(...partLines(context, number, partsPerSegment(timeline.cut)));
   lines.push(`#EXTINF:${seconds(segmentFrames)},`);
   if (!stream.has.has('ranges')) return [...lines, uriOf(stream, `${number}.${stream.container}`)];
   const plain = bytesUntil(rendition, segmentFrames);
@@ -115,7 +116,7 @@ function segmentLines(context: PlaylistContext, number: number, isFirst: boolean
 function edgeLines(context: PlaylistContext): string[] {
   const { stream, rendition, span } = context;
   const next = uriOf(stream, `${span.end}.${span.parts}.${stream.container}`);
-  const last = span.parts === 0 ? [span.end - 1, partsOf(context.timeline.cut) - 1] : [span.end, span.parts - 1];
+  const last = span.parts === 0 ? [span.end - 1, partsPerSegment(context.timeline.cut) - 1] : [span.end, span.parts - 1];
   const reports = RENDITIONS.filter((each) => each !== rendition).map(
     ({ name }) => `#EXT-X-RENDITION-REPORT:URI="${uriOf(stream, `../${name}/index.m3u8`)}",LAST-MSN=${last[0]},LAST-PART=${last[1]}`,
   );

@@ -2,17 +2,17 @@
 // Node's response, because framework overhead matters at thousands of viewers per core.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Clock } from '../clock.ts';
-import { type HlsStats, tick } from '../counters.ts';
-import type { Kept } from './media.ts';
+import type { TargetClock } from '../clock.ts';
+import { type HlsStats, incrementCount } from '../counters.ts';
+import type { CachedMedia } from './media.ts';
 
-export interface Parcel {
+export interface HlsResponse {
   /** `all` for resources that belong to no rendition. */
   readonly rendition: string;
   readonly kind: string;
   readonly type: string;
   /** The cached contents shared by all viewers. */
-  readonly kept: Kept;
+  readonly cached: CachedMedia;
   /** Overrides the cached bytes for this viewer. */
   readonly bytes?: Buffer;
   readonly maxAgeSeconds: number;
@@ -22,9 +22,9 @@ export interface Parcel {
   readonly isMedia?: boolean;
 }
 
-export interface Manner {
+export interface DeliveryOptions {
   readonly kbps: number | null;
-  readonly isShort: boolean;
+  readonly isTruncated: boolean;
 }
 
 const STEP_MS = 100;
@@ -42,47 +42,55 @@ export function rangeOf(header: string | undefined, length: number): readonly [f
 }
 
 /** Returns the CORS headers. A cross-origin player sends cookies only if its origin is named explicitly. */
-function openTo({ headers }: IncomingMessage): string[] {
+function corsHeaders({ headers }: IncomingMessage): string[] {
   const { origin } = headers;
   return origin === undefined
     ? ['access-control-allow-origin', '*']
     : ['access-control-allow-origin', origin, 'access-control-allow-credentials', 'true', 'vary', 'origin'];
 }
 
-function trickle(response: ServerResponse, bytes: Buffer, kbps: number, clock: Clock): void {
+function trickle(response: ServerResponse, bytes: Buffer, kbps: number, clock: TargetClock): void {
   const stepBytes = Math.max(1, Math.round((kbps * STEP_MS) / 8));
   let sent = 0;
   const step = (): void => {
     if (response.destroyed) return;
-    const piece = bytes.subarray(sent, sent + stepBytes);
-    sent += piece.length;
-    if (sent >= bytes.length) return void response.end(piece);
-    response.write(piece);
+    const chunk = bytes.subarray(sent, sent + stepBytes);
+    sent += chunk.length;
+    if (sent >= bytes.length) return void response.end(chunk);
+    response.write(chunk);
     clock.after(STEP_MS, step);
   };
   step();
 }
 
-export class Sender {
-  readonly #clock: Clock;
+export class HlsSender {
+  readonly #clock: TargetClock;
   readonly #stats: HlsStats;
   /** Resources that were already served. The first response for each is a cache miss. */
-  #seen = new WeakSet<Kept>();
+  #seen = new WeakSet<CachedMedia>();
 
-  constructor(clock: Clock, stats: HlsStats) {
+  constructor(clock: TargetClock, stats: HlsStats) {
     this.#clock = clock;
     this.#stats = stats;
   }
 
-  refuse(request: IncomingMessage, response: ServerResponse, status: number, reason: string): void {
-    tick(this.#stats.refused, status);
+  reject(request: IncomingMessage, response: ServerResponse, status: number, reason: string): void {
+    incrementCount(this.#stats.refused, status);
     const body = `${reason}\n`;
-    const headers = ['content-type', 'text/plain', 'content-length', String(body.length), 'cache-control', 'no-store', ...openTo(request)];
+    const headers = [
+      'content-type',
+      'text/plain',
+      'content-length',
+      String(body.length),
+      'cache-control',
+      'no-store',
+      ...corsHeaders(request),
+    ];
     response.writeHead(status, headers).end(body);
   }
 
   /** Responds to a CORS preflight request. */
-  allow(request: IncomingMessage, response: ServerResponse): void {
+  preflight(request: IncomingMessage, response: ServerResponse): void {
     const allowed = [
       'access-control-allow-methods',
       'GET, HEAD',
@@ -91,42 +99,42 @@ export class Sender {
       'access-control-max-age',
       '86400',
     ];
-    response.writeHead(204, [...openTo(request), ...allowed]).end();
+    response.writeHead(204, [...corsHeaders(request), ...allowed]).end();
   }
 
-  send(request: IncomingMessage, response: ServerResponse, parcel: Parcel, { kbps, isShort }: Manner): void {
-    const { kept } = parcel;
-    const whole = parcel.bytes ?? kept.bytes;
-    const range = parcel.isMedia === true ? rangeOf(request.headers.range, whole.length) : undefined;
-    if (range === null) return this.refuse(request, response, 416, 'the range is beyond the end of the resource');
+  send(request: IncomingMessage, response: ServerResponse, content: HlsResponse, { kbps, isTruncated }: DeliveryOptions): void {
+    const { cached } = content;
+    const whole = content.bytes ?? cached.bytes;
+    const range = content.isMedia === true ? rangeOf(request.headers.range, whole.length) : undefined;
+    if (range === null) return this.reject(request, response, 416, 'the range is beyond the end of the resource');
     const bytes = range === undefined ? whole : whole.subarray(...range);
-    const isMiss = !this.#seen.has(kept);
-    if (isMiss) this.#seen.add(kept);
+    const isMiss = !this.#seen.has(cached);
+    if (isMiss) this.#seen.add(cached);
     const headers = [
-      ...['content-type', parcel.type, 'content-length', String(bytes.length)],
-      ...['cache-control', parcel.maxAgeSeconds === 0 ? 'no-cache' : `max-age=${parcel.maxAgeSeconds}`],
-      ...['age', String(Math.floor((this.#clock.nowMs() - kept.madeAtMs) / 1_000)), 'x-cache', isMiss ? 'MISS' : 'HIT'],
-      ...openTo(request),
+      ...['content-type', content.type, 'content-length', String(bytes.length)],
+      ...['cache-control', content.maxAgeSeconds === 0 ? 'no-cache' : `max-age=${content.maxAgeSeconds}`],
+      ...['age', String(Math.floor((this.#clock.nowMs() - cached.madeAtMs) / 1_000)), 'x-cache', isMiss ? 'MISS' : 'HIT'],
+      ...corsHeaders(request),
     ];
-    if (parcel.isMedia === true) headers.push('accept-ranges', 'bytes');
+    if (content.isMedia === true) headers.push('accept-ranges', 'bytes');
     if (range !== undefined) headers.push('content-range', `bytes ${range[0]}-${range[1] - 1}/${whole.length}`);
-    if (parcel.encoding !== undefined) headers.push('content-encoding', parcel.encoding);
-    if (parcel.cookie !== undefined) headers.push('set-cookie', parcel.cookie);
+    if (content.encoding !== undefined) headers.push('content-encoding', content.encoding);
+    if (content.cookie !== undefined) headers.push('set-cookie', content.cookie);
     response.writeHead(range === undefined ? 200 : 206, headers);
     if (request.method === 'HEAD') return void response.end();
-    response.once('close', () => this.#count(parcel, response, bytes.length));
-    if (isShort) response.write(bytes.subarray(0, bytes.length / 2), () => response.destroy());
+    response.once('close', () => this.#count(content, response, bytes.length));
+    if (isTruncated) response.write(bytes.subarray(0, bytes.length / 2), () => response.destroy());
     else if (kbps !== null) trickle(response, bytes, kbps, this.#clock);
     else response.end(bytes);
   }
 
-  #count({ rendition, kind }: Parcel, { writableFinished }: ServerResponse, bytes: number): void {
+  #count({ rendition, kind }: HlsResponse, { writableFinished }: ServerResponse, bytes: number): void {
     if (!writableFinished) {
       this.#stats.aborted += 1;
       return;
     }
     this.#stats.served[rendition] ??= {};
-    tick(this.#stats.served[rendition], kind);
+    incrementCount(this.#stats.served[rendition], kind);
     this.#stats.bytesOut[rendition] = (this.#stats.bytesOut[rendition] ?? 0) + bytes;
   }
 }

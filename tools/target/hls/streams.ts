@@ -2,135 +2,145 @@
 // requests and injects faults. Faults are tied to segments, so all viewers of a rendition see the same ones.
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
-import { drawAt, STREAMS } from '../chance.ts';
-import type { Service } from '../service.ts';
+import { drawAt, RANDOM_STREAMS } from '../chance.ts';
+import type { TargetService } from '../service.ts';
 import { viewerOfToken, viewerToken } from '../webcast/tokens.ts';
-import { findWanted, GROUP_SEGMENTS, isStreamPath, type Stream, type Wanted } from './address.ts';
-import { type Kept, keyOf, MediaStore } from './media.ts';
-import { encryptedBytes, masterPlaylist, mediaPlaylist, TOKEN_PLACE } from './playlists.ts';
-import { bytesUntil, cutOf, FRAME_MS, partsOf, RENDITIONS, type Rendition } from './renditions.ts';
-import { type Manner, type Parcel, rangeOf, Sender } from './sending.ts';
-import { TextStore } from './texts.ts';
-import { dueMs, type Span, spanAt, type Timeline } from './timeline.ts';
-import { Waiting } from './waiting.ts';
+import { GROUP_SEGMENTS, type HlsStream, isStreamPath, resolveStreamPath, type StreamResource } from './address.ts';
+import { type CachedMedia, encryptionKeyOf, MediaStore } from './media.ts';
+import { encryptedBytes, masterPlaylist, mediaPlaylist, TOKEN_PLACEHOLDER } from './playlists.ts';
+import { bytesUntil, FRAME_MS, partsPerSegment, RENDITIONS, type Rendition, segmentationOf } from './renditions.ts';
+import { type DeliveryOptions, type HlsResponse, HlsSender, rangeOf } from './sending.ts';
+import { ServedPlaylistCache } from './texts.ts';
+import { availableAtMs, type HlsTimeline, type SegmentRange, segmentRangeAt } from './timeline.ts';
+import { BlockingRequests } from './waiting.ts';
 
 const PLAYLIST = 'application/vnd.apple.mpegurl';
 const COOKIE = 'viewer';
 
-interface Call {
+interface StreamRequest {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly query: URLSearchParams;
-  readonly stream: Stream;
+  readonly stream: HlsStream;
 }
 
-const AT_ONCE: Manner = { kbps: null, isShort: false };
+const UNTHROTTLED: DeliveryOptions = { kbps: null, isTruncated: false };
 
-export class Streams {
-  readonly #service: Service;
-  readonly #timeline: Timeline;
+export class HlsStreams {
+  readonly #service: TargetService;
+  readonly #timeline: HlsTimeline;
   readonly #media: MediaStore;
-  readonly #sender: Sender;
-  readonly #texts = new TextStore();
-  readonly #waiting: Waiting;
+  readonly #sender: HlsSender;
+  readonly #playlists = new ServedPlaylistCache();
+  readonly #blocked: BlockingRequests;
   /** The time at which live playlists were stalled. */
   #stalledAtMs: number | null = null;
 
-  constructor(service: Service) {
+  constructor(service: TargetService) {
     const { options, clock, counters } = service;
     this.#service = service;
-    const cut = cutOf(options.hlsSegmentMs, options.hlsPartMs);
+    const cut = segmentationOf(options.hlsSegmentMs, options.hlsPartMs);
     const lengths = { window: options.hlsWindow, event: options.hlsEventSegments, vod: options.hlsVodSegments };
     this.#timeline = { cut, lengths, startedAtMs: clock.epochMs + clock.nowMs() };
     this.#media = new MediaStore(cut, options.seed);
-    this.#sender = new Sender(clock, counters.hls);
-    this.#waiting = new Waiting(clock, counters.hls.held, cut.segmentFrames * FRAME_MS);
+    this.#sender = new HlsSender(clock, counters.hls);
+    this.#blocked = new BlockingRequests(clock, counters.hls.held, cut.segmentFrames * FRAME_MS);
   }
 
-  answer(request: IncomingMessage, response: ServerResponse): void {
+  handle(request: IncomingMessage, response: ServerResponse): void {
     const [path = '', search = ''] = (request.url ?? '').split('?', 2);
-    const found = findWanted(path);
-    if (found === undefined) return this.#refuse({ request, response }, 404, 'no such stream, or no such file in it');
-    if (request.method === 'OPTIONS') return this.#sender.allow(request, response);
+    const found = resolveStreamPath(path);
+    if (found === undefined) return this.#reject({ request, response }, 404, 'no such stream, or no such file in it');
+    if (request.method === 'OPTIONS') return this.#sender.preflight(request, response);
     if (request.method !== 'GET' && request.method !== 'HEAD')
-      return this.#refuse({ request, response }, 405, 'only GET and HEAD are allowed');
-    const call = { request, response, query: new URLSearchParams(search), stream: found.stream };
-    if (this.#isLetIn(call, found.wanted)) this.#give(call, found.wanted);
-    else this.#refuse(call, 403, 'this stream requires the token from the master playlist URL, or the cookie from its response');
+      return this.#reject({ request, response }, 405, 'only GET and HEAD are allowed');
+    const streamRequest = { request, response, query: new URLSearchParams(search), stream: found.stream };
+    if (this.#isAuthorized(streamRequest, found.wanted)) this.#serve(streamRequest, found.wanted);
+    else this.#reject(streamRequest, 403, 'this stream requires the token from the master playlist URL, or the cookie from its response');
   }
 
   stop(): void {
-    this.#waiting.stop();
+    this.#blocked.stop();
   }
 
   #nowMs(): number {
     return this.#service.clock.nowMs();
   }
 
-  #refuse({ request, response }: Pick<Call, 'request' | 'response'>, status: number, reason: string): void {
-    this.#sender.refuse(request, response, status, reason);
+  #reject({ request, response }: Pick<StreamRequest, 'request' | 'response'>, status: number, reason: string): void {
+    this.#sender.reject(request, response, status, reason);
   }
 
-  #isLetIn({ request, query, stream }: Call, wanted: Wanted): boolean {
+  #isAuthorized({ request, query, stream }: StreamRequest, resource: StreamResource): boolean {
     const { seed } = this.#service.options;
     if (stream.has.has('token') && viewerOfToken(seed, query.get('token')) === undefined) return false;
-    if (!stream.has.has('cookie') || wanted.kind === 'master') return true;
+    if (!stream.has.has('cookie') || resource.kind === 'master') return true;
     const cookie = new RegExp(`(?:^|; )${COOKIE}=([^;]*)`).exec(request.headers.cookie ?? '')?.[1];
     return viewerOfToken(seed, cookie) !== undefined;
   }
 
-  #give(call: Call, wanted: Wanted): void {
-    const { stream } = call;
+  #serve(streamRequest: StreamRequest, resource: StreamResource): void {
+    const { stream } = streamRequest;
     const { options } = this.#service;
-    switch (wanted.kind) {
+    switch (resource.kind) {
       case 'master': {
         const viewer = this.#service.nextViewer();
         const cookie = stream.has.has('cookie') ? `${COOKIE}=${viewerToken(options.seed, viewer)}; Path=/${stream.name}` : undefined;
-        return this.#giveText(call, { rendition: 'all', kind: 'master', maxAgeSeconds: 60, ...(cookie && { cookie }) }, '', () =>
+        return this.#serveText(streamRequest, { rendition: 'all', kind: 'master', maxAgeSeconds: 60, ...(cookie && { cookie }) }, '', () =>
           masterPlaylist(stream),
         );
       }
       case 'key': {
-        const kept = { bytes: keyOf(options.seed, wanted.group), madeAtMs: this.#nowMs() };
-        const parcel = { rendition: 'all', kind: 'key', type: 'application/octet-stream', kept, maxAgeSeconds: 0 };
-        return this.#sender.send(call.request, call.response, parcel, AT_ONCE);
+        const cached = { bytes: encryptionKeyOf(options.seed, resource.group), madeAtMs: this.#nowMs() };
+        const content = { rendition: 'all', kind: 'key', type: 'application/octet-stream', cached, maxAgeSeconds: 0 };
+        return this.#sender.send(streamRequest.request, streamRequest.response, content, UNTHROTTLED);
       }
       case 'playlist':
-        return this.#givePlaylist(call, wanted.rendition);
+        return this.#servePlaylist(streamRequest, resource.rendition);
       case 'init': {
-        const kept = this.#media.init(wanted.rendition, this.#nowMs());
-        return this.#sender.send(call.request, call.response, this.#parcelOf(call, wanted.rendition, 'init', kept), AT_ONCE);
+        const cached = this.#media.init(resource.rendition, this.#nowMs());
+        return this.#sender.send(
+          streamRequest.request,
+          streamRequest.response,
+          this.#responseOf(streamRequest, resource.rendition, 'init', cached),
+          UNTHROTTLED,
+        );
       }
       default:
-        return this.#giveMedia(call, wanted);
+        return this.#serveMedia(streamRequest, resource);
     }
   }
 
-  #giveText(call: Call, about: Omit<Parcel, 'type' | 'kept'>, version: string, write: () => string): void {
-    const name = `${call.stream.name} ${about.rendition} ${about.kind} ${call.query.has('_HLS_skip')}`;
-    const text = this.#texts.get(name, version, this.#nowMs(), write);
-    const parcel = { ...about, type: PLAYLIST, kept: text };
-    const token = call.query.get('token');
-    if (call.stream.has.has('token') && token !== null) {
+  #serveText(streamRequest: StreamRequest, about: Omit<HlsResponse, 'type' | 'cached'>, version: string, write: () => string): void {
+    const name = `${streamRequest.stream.name} ${about.rendition} ${about.kind} ${streamRequest.query.has('_HLS_skip')}`;
+    const text = this.#playlists.get(name, version, this.#nowMs(), write);
+    const content = { ...about, type: PLAYLIST, cached: text };
+    const token = streamRequest.query.get('token');
+    if (streamRequest.stream.has.has('token') && token !== null) {
       // Each viewer gets a different text, so compression is not worthwhile.
-      const bytes = Buffer.from(text.bytes.toString().replaceAll(TOKEN_PLACE, token));
-      return this.#sender.send(call.request, call.response, { ...parcel, bytes }, AT_ONCE);
+      const bytes = Buffer.from(text.bytes.toString().replaceAll(TOKEN_PLACEHOLDER, token));
+      return this.#sender.send(streamRequest.request, streamRequest.response, { ...content, bytes }, UNTHROTTLED);
     }
-    const isPacked = /\bgzip\b/.test(String(call.request.headers['accept-encoding'] ?? ''));
-    this.#sender.send(call.request, call.response, isPacked ? { ...parcel, kept: text.gzip, encoding: 'gzip' } : parcel, AT_ONCE);
+    const acceptsGzip = /\bgzip\b/.test(String(streamRequest.request.headers['accept-encoding'] ?? ''));
+    this.#sender.send(
+      streamRequest.request,
+      streamRequest.response,
+      acceptsGzip ? { ...content, cached: text.gzip, encoding: 'gzip' } : content,
+      UNTHROTTLED,
+    );
   }
 
   /** Returns the range of segments that playlists list: the current one, or a frozen one while stalled. */
-  #spanOf(stream: Stream): Span {
+  #spanOf(stream: HlsStream): SegmentRange {
     const { settings, clock } = this.#service;
     const nowMs = clock.nowMs();
     if (settings.hlsStall === 'off') this.#stalledAtMs = null;
     else this.#stalledAtMs ??= nowMs;
-    return spanAt(this.#timeline, stream, clock.epochMs + (this.#stalledAtMs ?? nowMs));
+    return segmentRangeAt(this.#timeline, stream, clock.epochMs + (this.#stalledAtMs ?? nowMs));
   }
 
-  #givePlaylist(call: Call, rendition: Rendition): void {
-    const { stream, query } = call;
+  #servePlaylist(streamRequest: StreamRequest, rendition: Rendition): void {
+    const { stream, query } = streamRequest;
     const hasParts = stream.has.has('ll');
     const asked = hasParts && query.has('_HLS_msn') ? Number(query.get('_HLS_msn')) : null;
     const part = query.has('_HLS_part') ? Number(query.get('_HLS_part')) : null;
@@ -140,79 +150,80 @@ export class Streams {
       const write = (): string => mediaPlaylist({ timeline: this.#timeline, stream, rendition, span }, query.get('_HLS_skip') !== null);
       const maxAgeSeconds = span.isEnded ? 3_600 : hasParts ? 0 : 1;
       const version = `${span.end}.${hasParts ? span.parts : ''}`;
-      this.#giveText(call, { rendition: rendition.name, kind: 'playlist', maxAgeSeconds }, version, write);
+      this.#serveText(streamRequest, { rendition: rendition.name, kind: 'playlist', maxAgeSeconds }, version, write);
     };
     if (asked === null) return send();
     const span = this.#spanOf(stream);
     if (!(asked <= span.end + 2) || (part !== null && !(part >= 0)))
-      return this.#refuse(call, 400, '_HLS_msn is too far ahead, or not a number');
-    const isThere = (): boolean => {
+      return this.#reject(streamRequest, 400, '_HLS_msn is too far ahead, or not a number');
+    const isAvailable = (): boolean => {
       const { end: made, parts, isEnded } = this.#spanOf(stream);
       return isEnded || made > asked || (part !== null && made === asked && parts > part);
     };
-    this.#hold(call, dueMs(this.#timeline, stream, asked, part), isThere, send);
+    this.#hold(streamRequest, availableAtMs(this.#timeline, stream, asked, part), isAvailable, send);
   }
 
-  #hold(call: Call, due: number, isThere: () => boolean, then: () => void): void {
-    const giveUp = (): void => this.#refuse(call, 503, 'the resource did not become available in time');
-    this.#waiting.hold(call.response, { isThere, dueMs: due, then, giveUp });
+  #hold(streamRequest: StreamRequest, due: number, isAvailable: () => boolean, then: () => void): void {
+    const giveUp = (): void => this.#reject(streamRequest, 503, 'the resource did not become available in time');
+    this.#blocked.hold(streamRequest.response, { isAvailable, dueMs: due, then, giveUp });
   }
 
-  #parcelOf({ stream }: Call, { name, picture }: Rendition, kind: string, kept: Kept): Parcel {
-    const type = stream.container === 'ts' ? 'video/mp2t' : `${picture === null ? 'audio' : 'video'}/mp4`;
-    return { rendition: name, kind, type, kept, maxAgeSeconds: 3_600, isMedia: true };
+  #responseOf({ stream }: StreamRequest, { name, video }: Rendition, kind: string, cached: CachedMedia): HlsResponse {
+    const type = stream.container === 'ts' ? 'video/mp2t' : `${video === null ? 'audio' : 'video'}/mp4`;
+    return { rendition: name, kind, type, cached, maxAgeSeconds: 3_600, isMedia: true };
   }
 
-  #giveMedia(call: Call, wanted: Extract<Wanted, { kind: 'segment' | 'part' | 'file' }>): void {
-    const { stream } = call;
-    const { rendition } = wanted;
+  #serveMedia(streamRequest: StreamRequest, resource: Extract<StreamResource, { kind: 'segment' | 'part' | 'file' }>): void {
+    const { stream } = streamRequest;
+    const { rendition } = resource;
     const nowMs = this.#nowMs();
-    const span = spanAt(this.#timeline, stream, this.#service.clock.epochMs + nowMs);
-    if (wanted.kind === 'file') {
-      const first = wanted.group * GROUP_SEGMENTS;
+    const span = segmentRangeAt(this.#timeline, stream, this.#service.clock.epochMs + nowMs);
+    if (resource.kind === 'file') {
+      const first = resource.group * GROUP_SEGMENTS;
       const count = Math.min(GROUP_SEGMENTS, span.end - first);
-      if (count <= 0 || first + GROUP_SEGMENTS <= span.oldest) return this.#refuse(call, 404, 'not yet or no longer available');
-      const kept = this.#media.file(stream, rendition, wanted.group, count, nowMs);
+      if (count <= 0 || first + GROUP_SEGMENTS <= span.oldest) return this.#reject(streamRequest, 404, 'not yet or no longer available');
+      const cached = this.#media.file(stream, rendition, resource.group, count, nowMs);
       const plain = bytesUntil(rendition, this.#timeline.cut.segmentFrames);
-      const [from = 0] = rangeOf(call.request.headers.range, kept.bytes.length) ?? [];
+      const [from = 0] = rangeOf(streamRequest.request.headers.range, cached.bytes.length) ?? [];
       const number = first + Math.floor(from / (stream.has.has('aes') ? encryptedBytes(plain) : plain));
-      const parcel = this.#parcelOf(call, rendition, 'segment', kept);
+      const content = this.#responseOf(streamRequest, rendition, 'segment', cached);
       // A file that is still growing must not be cached for long.
-      return this.#withFaults(call, number, count < GROUP_SEGMENTS ? { ...parcel, maxAgeSeconds: 1 } : parcel);
+      return this.#withFaults(streamRequest, number, count < GROUP_SEGMENTS ? { ...content, maxAgeSeconds: 1 } : content);
     }
-    const { number } = wanted;
-    const part = wanted.kind === 'part' ? wanted.part : null;
+    const { number } = resource;
+    const part = resource.kind === 'part' ? resource.part : null;
     // Players request parts that playlists only hint at.
     const isNext = part !== null && !span.isEnded && number === span.end;
-    if (number < span.oldest || (number >= span.end && !isNext) || (part ?? 0) >= partsOf(this.#timeline.cut)) {
-      return this.#refuse(call, 404, 'not yet or no longer available');
+    if (number < span.oldest || (number >= span.end && !isNext) || (part ?? 0) >= partsPerSegment(this.#timeline.cut)) {
+      return this.#reject(streamRequest, 404, 'not yet or no longer available');
     }
     const give = (): void => {
-      const kept =
+      const cached =
         part === null
           ? this.#media.segment(stream, rendition, number, this.#nowMs())
           : this.#media.part(stream, rendition, number, part, this.#nowMs());
-      this.#withFaults(call, number, this.#parcelOf(call, rendition, wanted.kind, kept));
+      this.#withFaults(streamRequest, number, this.#responseOf(streamRequest, rendition, resource.kind, cached));
     };
     if (!isNext) return give();
     const { clock } = this.#service;
-    const due = dueMs(this.#timeline, stream, number, part);
-    this.#hold(call, due, () => clock.epochMs + clock.nowMs() >= due, give);
+    const due = availableAtMs(this.#timeline, stream, number, part);
+    this.#hold(streamRequest, due, () => clock.epochMs + clock.nowMs() >= due, give);
   }
 
-  #withFaults(call: Call, number: number, parcel: Parcel): void {
+  #withFaults(streamRequest: StreamRequest, number: number, content: HlsResponse): void {
     const { settings, options, counters, clock } = this.#service;
-    const index = number * RENDITIONS.length + RENDITIONS.findIndex(({ name }) => name === parcel.rendition);
-    const draw = drawAt(options.seed, STREAMS.segmentFate, index);
+    const index = number * RENDITIONS.length + RENDITIONS.findIndex(({ name }) => name === content.rendition);
+    const draw = drawAt(options.seed, RANDOM_STREAMS.segmentFate, index);
     const { injected } = counters.hls;
     const lateFrom = settings.hlsMissingRate;
     const shortFrom = lateFrom + settings.hlsLateRate;
-    const send = (isShort: boolean): void => {
-      if (!call.response.destroyed) this.#sender.send(call.request, call.response, parcel, { kbps: settings.hlsKbps, isShort });
+    const send = (isTruncated: boolean): void => {
+      if (!streamRequest.response.destroyed)
+        this.#sender.send(streamRequest.request, streamRequest.response, content, { kbps: settings.hlsKbps, isTruncated });
     };
     if (draw < lateFrom) {
       injected.missing += 1;
-      this.#refuse(call, 404, 'this segment is missing: hlsMissingRate');
+      this.#reject(streamRequest, 404, 'this segment is missing: hlsMissingRate');
     } else if (draw < shortFrom) {
       injected.late += 1;
       clock.after(settings.hlsLateMs, () => send(false));
@@ -225,12 +236,12 @@ export class Streams {
 }
 
 /** Intercepts stream requests before the HTTP server passes them to Fastify. */
-export function openStreams(service: Service, server: Server): Streams {
-  const streams = new Streams(service);
+export function openStreams(service: TargetService, server: Server): HlsStreams {
+  const streams = new HlsStreams(service);
   const others = server.listeners('request') as ((request: IncomingMessage, response: ServerResponse) => void)[];
   server.removeAllListeners('request');
   server.on('request', (request, response) => {
-    if (isStreamPath(request.url ?? '')) streams.answer(request, response);
+    if (isStreamPath(request.url ?? '')) streams.handle(request, response);
     else for (const other of others) other(request, response);
   });
   return streams;

@@ -3,21 +3,21 @@
 // the segment number, so any segment can be built independently.
 
 import { keyFrame, parameterSets, repeatFrame } from './picture.ts';
-import { bytesUntil, type Cut, PACKET_BYTES, partsOf, type Rendition, SILENCE, soundFrameAt } from './renditions.ts';
+import { audioFrameAt, bytesUntil, partsPerSegment, type Rendition, type Segmentation, SILENCE, TS_PACKET_BYTES } from './renditions.ts';
 
-const TABLE_PID = 0;
-const MAP_PID = 0x100;
+const PAT_PID = 0;
+const PMT_PID = 0x100;
 const VIDEO_PID = 0x101;
-const SOUND_PID = 0x102;
-const PAYLOAD_BYTES = PACKET_BYTES - 4;
+const AUDIO_PID = 0x102;
+const PAYLOAD_BYTES = TS_PACKET_BYTES - 4;
 
 /** Duration of a video frame and of an audio frame, in 90 kHz ticks. */
 const FRAME_TICKS = 3_600;
-const SOUND_TICKS = 1_920;
+const AUDIO_TICKS = 1_920;
 /** Time between a frame's arrival at the decoder and its presentation. */
 const DELAY_TICKS = 45_000;
 
-const NULL_PACKET = Buffer.concat([Buffer.from([0x47, 0x1f, 0xff, 0x10])], PACKET_BYTES).fill(0xff, 4);
+const NULL_PACKET = Buffer.concat([Buffer.from([0x47, 0x1f, 0xff, 0x10])], TS_PACKET_BYTES).fill(0xff, 4);
 const START = Buffer.from([0, 0, 0, 1]);
 const DELIMITER = Buffer.from([0, 0, 0, 1, 0x09, 0xf0]);
 
@@ -32,19 +32,19 @@ function withChecksum(section: readonly number[]): Buffer {
   return Buffer.from([0, ...section, crc >>> 24, (crc >>> 16) & 0xff, (crc >>> 8) & 0xff, crc & 0xff]);
 }
 
-const ASSOCIATION = withChecksum([0, 0xb0, 13, 0, 1, 0xc1, 0, 0, 0, 1, 0xe0 | (MAP_PID >> 8), MAP_PID & 0xff]);
+const PAT = withChecksum([0, 0xb0, 13, 0, 1, 0xc1, 0, 0, 0, 1, 0xe0 | (PMT_PID >> 8), PMT_PID & 0xff]);
 
 function mapOf(hasPicture: boolean): Buffer {
   const stream = (type: number, pid: number): number[] => [type, 0xe0 | (pid >> 8), pid & 0xff, 0xf0, 0];
-  const streams = [...(hasPicture ? stream(0x1b, VIDEO_PID) : []), ...stream(0x0f, SOUND_PID)];
-  const clock = hasPicture ? VIDEO_PID : SOUND_PID;
+  const streams = [...(hasPicture ? stream(0x1b, VIDEO_PID) : []), ...stream(0x0f, AUDIO_PID)];
+  const clock = hasPicture ? VIDEO_PID : AUDIO_PID;
   return withChecksum([2, 0xb0, 13 + streams.length, 0, 1, 0xc1, 0, 0, 0xe0 | (clock >> 8), clock & 0xff, 0xf0, 0, ...streams]);
 }
 
 const MAPS = { picture: mapOf(true), sound: mapOf(false) };
 
 /** Builds a PES packet with a 33-bit presentation timestamp (section 2.4.3.6). */
-function timed(streamId: number, ticks: number, payload: readonly Buffer[]): Buffer {
+function pesPacket(streamId: number, ticks: number, payload: readonly Buffer[]): Buffer {
   const high = Math.floor(ticks / 2 ** 30) & 7;
   const low = ticks % 2 ** 30;
   const bytes = payload.reduce((sum, { length }) => sum + length, 8);
@@ -55,7 +55,7 @@ function timed(streamId: number, ticks: number, payload: readonly Buffer[]): Buf
 }
 
 /** An audio frame with an ADTS header. */
-const SOUND_FRAME = ((): Buffer => {
+const AUDIO_FRAME = ((): Buffer => {
   const length = SILENCE.length + 7;
   return Buffer.concat([Buffer.from([0xff, 0xf1, 0x4c, 0x80, length >> 3, ((length & 7) << 5) | 0x1f, 0xfc]), SILENCE]);
 })();
@@ -81,7 +81,7 @@ class Packets {
     this.bytes[at + 1] = (isStart ? 0x40 : 0) | (pid >> 8);
     this.bytes[at + 2] = pid & 0xff;
     this.bytes[at + 3] = hasPayload ? 0x10 | counter : 0x20 | ((counter + 15) & 15);
-    this.#at += PACKET_BYTES;
+    this.#at += TS_PACKET_BYTES;
     return at + 4;
   }
 
@@ -117,43 +117,43 @@ class Packets {
   }
 }
 
-function writeSound(packets: Packets, firstFrame: number, endFrame: number): void {
-  const first = soundFrameAt(firstFrame);
-  const count = soundFrameAt(endFrame) - first;
+function writeAudio(packets: Packets, firstFrame: number, endFrame: number): void {
+  const first = audioFrameAt(firstFrame);
+  const count = audioFrameAt(endFrame) - first;
   // The packet count must not depend on one frame more or less, or the continuity counters of later segments would be
   // wrong.
-  const mostBytes = SOUND_FRAME.length * Math.ceil(((endFrame - firstFrame) * FRAME_TICKS) / SOUND_TICKS) + 14;
-  const frames = new Array<Buffer>(count).fill(SOUND_FRAME);
-  const packet = timed(0xc0, (first * SOUND_TICKS + DELAY_TICKS) % 2 ** 33, frames);
-  packets.write(SOUND_PID, packet, { count: Math.ceil(mostBytes / PAYLOAD_BYTES) });
+  const mostBytes = AUDIO_FRAME.length * Math.ceil(((endFrame - firstFrame) * FRAME_TICKS) / AUDIO_TICKS) + 14;
+  const frames = new Array<Buffer>(count).fill(AUDIO_FRAME);
+  const packet = pesPacket(0xc0, (first * AUDIO_TICKS + DELAY_TICKS) % 2 ** 33, frames);
+  packets.write(AUDIO_PID, packet, { count: Math.ceil(mostBytes / PAYLOAD_BYTES) });
 }
 
-function fill(packets: Packets, rendition: Rendition, cut: Cut, number: number): void {
-  const { picture } = rendition;
-  const [sequence, parameters] = picture === null ? [] : parameterSets(picture);
+function fill(packets: Packets, rendition: Rendition, cut: Segmentation, number: number): void {
+  const { video } = rendition;
+  const [sequence, parameters] = video === null ? [] : parameterSets(video);
   const first = number * cut.segmentFrames;
   for (let frame = 0; frame < cut.segmentFrames; frame += 1) {
     const inPart = frame % cut.partFrames;
     const ticks = ((first + frame) * FRAME_TICKS) % 2 ** 33;
     if (inPart === 0) {
-      packets.write(TABLE_PID, ASSOCIATION);
-      packets.write(MAP_PID, picture === null ? MAPS.sound : MAPS.picture);
+      packets.write(PAT_PID, PAT);
+      packets.write(PMT_PID, video === null ? MAPS.sound : MAPS.picture);
     }
-    if (picture === null) packets.clock(SOUND_PID, ticks);
+    if (video === null) packets.clock(AUDIO_PID, ticks);
     else {
-      const parity = (number * partsOf(cut) + frame / cut.partFrames) & 1;
+      const parity = (number * partsPerSegment(cut) + frame / cut.partFrames) & 1;
       const units =
-        inPart === 0 ? [START, sequence!, START, parameters!, START, keyFrame(picture, parity)] : [START, repeatFrame(picture, inPart)];
-      const payload = timed(0xe0, (ticks + DELAY_TICKS) % 2 ** 33, [DELIMITER, ...units]);
+        inPart === 0 ? [START, sequence!, START, parameters!, START, keyFrame(video, parity)] : [START, repeatFrame(video, inPart)];
+      const payload = pesPacket(0xe0, (ticks + DELAY_TICKS) % 2 ** 33, [DELIMITER, ...units]);
       packets.write(VIDEO_PID, payload, { clockTicks: ticks, isKey: inPart === 0 });
     }
-    if (inPart === 0) writeSound(packets, first + frame, first + Math.min(frame + cut.partFrames, cut.segmentFrames));
+    if (inPart === 0) writeAudio(packets, first + frame, first + Math.min(frame + cut.partFrames, cut.segmentFrames));
     packets.padTo(bytesUntil(rendition, frame + 1));
   }
 }
 
 /** Builds segment `number` of a stream that starts at segment 0. Parts end at the offsets given by `bytesUntil`. */
-export function transportSegment(rendition: Rendition, cut: Cut, number: number): Buffer {
+export function transportSegment(rendition: Rendition, cut: Segmentation, number: number): Buffer {
   const size = bytesUntil(rendition, cut.segmentFrames);
   const packets = new Packets(size);
   // All segments have the same number of packets per PID, so the counters after one segment determine those of all others.

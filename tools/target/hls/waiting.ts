@@ -2,11 +2,11 @@
 // request fails after three segment durations.
 
 import type { ServerResponse } from 'node:http';
-import type { Clock } from '../clock.ts';
-import { begin, end, type Tally } from '../counters.ts';
+import type { TargetClock } from '../clock.ts';
+import { type ActivityCounter, countEnd, countStart } from '../counters.ts';
 
-export interface Awaited {
-  isThere(): boolean;
+export interface BlockingRequest {
+  isAvailable(): boolean;
   /** Expected wall-clock time of availability. It may be later, or never. */
   readonly dueMs: number;
   then(): void;
@@ -17,13 +17,13 @@ const SEGMENTS_MAX = 3;
 /** Poll interval for an overdue resource. */
 const RETRY_MS = 40;
 
-export class Waiting {
-  readonly #clock: Clock;
-  readonly #tally: Tally;
+export class BlockingRequests {
+  readonly #clock: TargetClock;
+  readonly #tally: ActivityCounter;
   readonly #msMax: number;
   readonly #held = new Set<() => void>();
 
-  constructor(clock: Clock, tally: Tally, segmentMs: number) {
+  constructor(clock: TargetClock, tally: ActivityCounter, segmentMs: number) {
     this.#clock = clock;
     this.#tally = tally;
     this.#msMax = SEGMENTS_MAX * segmentMs;
@@ -34,8 +34,8 @@ export class Waiting {
     for (const release of [...this.#held]) release();
   }
 
-  hold(response: ServerResponse, awaited: Awaited): void {
-    if (awaited.isThere()) return awaited.then();
+  hold(response: ServerResponse, awaited: BlockingRequest): void {
+    if (awaited.isAvailable()) return awaited.then();
     const clock = this.#clock;
     const untilMs = clock.nowMs() + this.#msMax;
     let cancel = (): void => {};
@@ -43,25 +43,25 @@ export class Waiting {
       cancel();
       this.#held.delete(release);
       response.off('close', leave);
-      end(this.#tally);
+      countEnd(this.#tally);
     };
     const release = (): void => {
       leave();
       awaited.giveUp();
     };
-    const look = (): void => {
-      if (awaited.isThere()) {
+    const poll = (): void => {
+      if (awaited.isAvailable()) {
         leave();
         awaited.then();
       } else if (clock.nowMs() >= untilMs) release();
       else {
         const waitMs = awaited.dueMs - clock.epochMs - clock.nowMs();
-        cancel = clock.after(waitMs > 0 ? Math.ceil(waitMs) : RETRY_MS, look);
+        cancel = clock.after(waitMs > 0 ? Math.ceil(waitMs) : RETRY_MS, poll);
       }
     };
-    begin(this.#tally);
+    countStart(this.#tally);
     this.#held.add(release);
     response.once('close', leave);
-    look();
+    poll();
   }
 }

@@ -2,19 +2,19 @@
 
 import type { SipMessage, SipRequest } from '../../../node/wire/sip/message.ts';
 import { requestProblem } from '../../../node/wire/sip/request-check.ts';
-import { tick } from '../counters.ts';
+import { incrementCount } from '../counters.ts';
 import { receiveAck } from './answering.ts';
-import { mayPass } from './arrival.ts';
-import { type Bridge, CAPABILITIES, capabilityHeaders, reply } from './bridge.ts';
+import { admitSipRequest } from './arrival.ts';
+import { CAPABILITIES, capabilityHeaders, reply, type SipBridge } from './bridge.ts';
 import { callOf } from './call.ts';
-import type { Flow } from './flow.ts';
+import type { BridgeFlow } from './flow.ts';
 import { receiveInDialog } from './in-dialog.ts';
 import { receiveInvite } from './invite.ts';
 import { receiveRegister } from './register.ts';
-import type { ServerTransaction } from './transactions.ts';
+import type { TargetServerTransaction } from './transactions.ts';
 
 /** Dispatches an ACK for a rejected INVITE or for a call's 2xx. Other ACKs are only counted, because an ACK never gets a response. */
-function dispatchAck(bridge: Bridge, ack: SipRequest): void {
+function dispatchAck(bridge: SipBridge, ack: SipRequest): void {
   const refused = bridge.transactions.inviteOf(ack);
   const call = callOf(bridge, ack);
   if (refused !== undefined && refused.status >= 300) refused.stop();
@@ -23,7 +23,7 @@ function dispatchAck(bridge: Bridge, ack: SipRequest): void {
 }
 
 /** RFC 3261, 9.2. */
-function receiveCancel(bridge: Bridge, transaction: ServerTransaction): void {
+function receiveCancel(bridge: SipBridge, transaction: TargetServerTransaction): void {
   const invite = bridge.transactions.inviteOf(transaction.request);
   reply(bridge, transaction, invite === undefined ? 481 : 200);
   const cancel = invite?.onCancel;
@@ -32,18 +32,18 @@ function receiveCancel(bridge: Bridge, transaction: ServerTransaction): void {
   cancel();
 }
 
-function dispatchOutside(bridge: Bridge, transaction: ServerTransaction): void {
+function dispatchOutside(bridge: SipBridge, transaction: TargetServerTransaction): void {
   const { method } = transaction.request;
   switch (method) {
     case 'CANCEL':
       return receiveCancel(bridge, transaction);
     case 'INVITE':
-      return mayPass(bridge, transaction) ? receiveInvite(bridge, transaction) : undefined;
+      return admitSipRequest(bridge, transaction) ? receiveInvite(bridge, transaction) : undefined;
     case 'REGISTER':
-      return mayPass(bridge, transaction) ? receiveRegister(bridge, transaction) : undefined;
+      return admitSipRequest(bridge, transaction) ? receiveRegister(bridge, transaction) : undefined;
     case 'OPTIONS': {
       const headers = [...capabilityHeaders, { name: 'accept', value: CAPABILITIES.contentTypes.join(', ') }];
-      return mayPass(bridge, transaction) ? reply(bridge, transaction, 200, headers) : undefined;
+      return admitSipRequest(bridge, transaction) ? reply(bridge, transaction, 200, headers) : undefined;
     }
     default:
       bridge.service.counters.sip.unknownDialogs += 1;
@@ -51,19 +51,19 @@ function dispatchOutside(bridge: Bridge, transaction: ServerTransaction): void {
   }
 }
 
-export function receiveMessage(bridge: Bridge, message: SipMessage, from: Flow): void {
+export function receiveMessage(bridge: SipBridge, message: SipMessage, from: BridgeFlow): void {
   const counters = bridge.service.counters.sip;
   if (message.kind === 'response') {
     if (!bridge.transactions.receiveResponse(message)) counters.strayResponses += 1;
     return;
   }
   if (message.method === 'ACK') {
-    tick(counters.requests, 'ACK');
+    incrementCount(counters.requests, 'ACK');
     return dispatchAck(bridge, message);
   }
   const transaction = bridge.transactions.accept(message, from);
   if (transaction === null) return;
-  tick(counters.requests, CAPABILITIES.methods.includes(message.method) ? message.method : 'other');
+  incrementCount(counters.requests, CAPABILITIES.methods.includes(message.method) ? message.method : 'other');
   const problem = requestProblem(message, CAPABILITIES);
   if (problem !== null) return reply(bridge, transaction, problem.status, problem.headers, problem.reason);
   // A CANCEL carries the tags of the INVITE that it cancels, so its To tag does not identify a dialog.

@@ -2,15 +2,15 @@
 // answer also starts the call's timers and either PIN entry or the meeting.
 
 import type { SipHeader, SipRequest } from '../../../node/wire/sip/message.ts';
-import { type Bridge, capabilityHeaders, contactOf } from './bridge.ts';
-import { type Call, clearTimer, hangUp, setTimer } from './call.ts';
+import { capabilityHeaders, contactOf, type SipBridge } from './bridge.ts';
+import { clearTimer, hangUp, type SipBridgeCall, setTimer } from './call.ts';
 import { applyAnswer, describeCall, sessionOf } from './call-media.ts';
-import { repeat, T2_MS } from './repeat.ts';
+import { retransmit, T2_MS } from './repeat.ts';
 import { type SessionTimer, startSessionTimer } from './session-timer.ts';
-import type { ServerTransaction } from './transactions.ts';
+import type { TargetServerTransaction } from './transactions.ts';
 
 /** Returns the headers of a 200 with a session description. */
-export const sessionHeaders = (transaction: ServerTransaction, timer: SessionTimer | null): SipHeader[] => [
+export const sessionHeaders = (transaction: TargetServerTransaction, timer: SessionTimer | null): SipHeader[] => [
   { name: 'contact', value: contactOf(transaction.from) },
   ...capabilityHeaders,
   { name: 'content-type', value: 'application/sdp' },
@@ -18,17 +18,23 @@ export const sessionHeaders = (transaction: ServerTransaction, timer: SessionTim
 ];
 
 /** Sends a 200 to an INVITE. With `isOffer`, the description is an offer and the ACK carries the answer. */
-export function sendOk(bridge: Bridge, call: Call, transaction: ServerTransaction, timer: SessionTimer | null, isOffer: boolean): void {
+export function sendOk(
+  bridge: SipBridge,
+  call: SipBridgeCall,
+  transaction: TargetServerTransaction,
+  timer: SessionTimer | null,
+  isOffer: boolean,
+): void {
   const { flow, request } = transaction;
   const body = describeCall(call);
   const headers = sessionHeaders(transaction, timer);
   const response = bridge.transactions.respond(transaction, { status: 200, toTag: call.localTag, headers, body });
   call.unacknowledged = { cseq: request.cseq, isOffer };
-  const stop = repeat({
+  const stop = retransmit({
     clock: bridge.service.clock,
     pauseMsMax: T2_MS,
-    again: () => flow.send(response),
-    giveUp: () => {
+    resend: () => flow.send(response),
+    onTimeout: () => {
       call.unacknowledged = null;
       hangUp(bridge, call, call.endOnAck ?? 'no-ack');
     },
@@ -38,7 +44,7 @@ export function sendOk(bridge: Bridge, call: Call, transaction: ServerTransactio
 }
 
 /** Sends the first 200, which establishes the call. */
-export function answerCall(bridge: Bridge, call: Call, timer: SessionTimer | null, isOffer: boolean): void {
+export function answerCall(bridge: SipBridge, call: SipBridgeCall, timer: SessionTimer | null, isOffer: boolean): void {
   clearTimer(call, 'provisional');
   call.state = 'answered';
   call.invite.onCancel = null;
@@ -47,7 +53,7 @@ export function answerCall(bridge: Bridge, call: Call, timer: SessionTimer | nul
 }
 
 /** Handles the ACK of a 2xx. An ACK that matches none is ignored. */
-export function receiveAck(bridge: Bridge, call: Call, ack: SipRequest): void {
+export function receiveAck(bridge: SipBridge, call: SipBridgeCall, ack: SipRequest): void {
   const { unacknowledged } = call;
   if (unacknowledged === null || unacknowledged.cseq !== ack.cseq) return;
   clearTimer(call, 'ack');

@@ -1,15 +1,15 @@
 // Applies injected faults and authentication to out-of-dialog REGISTER, OPTIONS and INVITE requests. As with HTTP, the
 // outcome for the nth request derives from the seed.
 
-import { fateOf } from '../calls/fate.ts';
-import { drawAt, STREAMS } from '../chance.ts';
-import { type Bridge, reply } from './bridge.ts';
-import { challengeOf, judge, type NonceRules, readCredentials } from './digest-auth.ts';
-import type { ServerTransaction } from './transactions.ts';
+import { callDisposition } from '../calls/fate.ts';
+import { drawAt, RANDOM_STREAMS } from '../chance.ts';
+import { reply, type SipBridge } from './bridge.ts';
+import { challengeOf, type NonceRules, readCredentials, verifyCredentials } from './digest-auth.ts';
+import type { TargetServerTransaction } from './transactions.ts';
 
 const RETRY_AFTER_S = 1;
 
-function rulesOf({ service }: Bridge): NonceRules {
+function rulesOf({ service }: SipBridge): NonceRules {
   return {
     secret: `${service.options.seed} ${service.options.sipPassword}`,
     nowMs: service.clock.nowMs(),
@@ -18,7 +18,7 @@ function rulesOf({ service }: Bridge): NonceRules {
 }
 
 /** Returns true if the request may proceed. Otherwise it sends a challenge. */
-function isAuthorized(bridge: Bridge, transaction: ServerTransaction): boolean {
+function isAuthorized(bridge: SipBridge, transaction: TargetServerTransaction): boolean {
   const { settings, options, counters } = bridge.service;
   const isLoop = settings.sipAuthLoop === 'on';
   if (settings.sipAuth === 'off' && !isLoop) return true;
@@ -29,7 +29,7 @@ function isAuthorized(bridge: Bridge, transaction: ServerTransaction): boolean {
     .filter(({ name }) => name === 'authorization')
     .map(({ value }) => readCredentials(value))
     .map((credentials) =>
-      credentials === null ? 'foreign' : judge(credentials, { algorithm, rules, method, uri, password: options.sipPassword }),
+      credentials === null ? 'foreign' : verifyCredentials(credentials, { algorithm, rules, method, uri, password: options.sipPassword }),
     );
   if (isLoop) counters.sip.injected.authLoop += 1;
   else if (verdicts.includes('ok')) return true;
@@ -40,15 +40,19 @@ function isAuthorized(bridge: Bridge, transaction: ServerTransaction): boolean {
 }
 
 /** Returns true if the request should be served. Otherwise it has been rejected or ignored. */
-export function mayPass(bridge: Bridge, transaction: ServerTransaction): boolean {
+export function admitSipRequest(bridge: SipBridge, transaction: TargetServerTransaction): boolean {
   const { service } = bridge;
   const { method } = transaction.request;
-  const fate = fateOf(service, service.counters.sip, drawAt(service.options.seed, STREAMS.sipFate, bridge.arrivals++));
-  if (fate === 'silent') {
+  const disposition = callDisposition(
+    service,
+    service.counters.sip,
+    drawAt(service.options.seed, RANDOM_STREAMS.sipFate, bridge.arrivals++),
+  );
+  if (disposition === 'silent') {
     bridge.transactions.ignore(transaction);
     return false;
   }
-  if (fate === 'reject' || bridge.isStopping) {
+  if (disposition === 'reject' || bridge.isStopping) {
     reply(bridge, transaction, 503, [{ name: 'retry-after', value: String(RETRY_AFTER_S) }]);
     return false;
   }

@@ -4,23 +4,23 @@
 import type { SipHeader } from '../../../node/wire/sip/message.ts';
 import type { ServerCapabilities } from '../../../node/wire/sip/request-check.ts';
 import { bracketed } from '../../../node/wire/sip/text.ts';
-import type { Media } from '../calls/media.ts';
-import { bitsAt, STREAMS } from '../chance.ts';
-import { tick } from '../counters.ts';
-import type { Service } from '../service.ts';
-import type { Call } from './call.ts';
-import type { Flow, Flows } from './flow.ts';
+import type { MediaHub } from '../calls/media.ts';
+import { bitsAt, RANDOM_STREAMS } from '../chance.ts';
+import { incrementCount } from '../counters.ts';
+import type { TargetService } from '../service.ts';
+import type { SipBridgeCall } from './call.ts';
+import type { BridgeFlow, BridgeFlows } from './flow.ts';
 import { createRegistrar, type Registrar } from './registrar.ts';
-import { createTransactions, type ServerTransaction, type Transactions } from './transactions.ts';
+import { createTargetTransactions, type TargetServerTransaction, type TargetTransactions } from './transactions.ts';
 
-export interface Bridge {
-  readonly service: Service;
-  readonly flows: Flows;
-  readonly media: Media;
-  readonly transactions: Transactions;
+export interface SipBridge {
+  readonly service: TargetService;
+  readonly flows: BridgeFlows;
+  readonly media: MediaHub;
+  readonly transactions: TargetTransactions;
   readonly registrar: Registrar;
   /** Keyed by Call-ID and local tag. */
-  readonly calls: Map<string, Call>;
+  readonly calls: Map<string, SipBridgeCall>;
   /** Number of tags issued. */
   tags: number;
   /** Number of requests so far, which is the index of the next fault draw. */
@@ -29,10 +29,10 @@ export interface Bridge {
   isStopping: boolean;
 }
 
-export interface BridgeInit {
-  readonly service: Service;
-  readonly flows: Flows;
-  readonly media: Media;
+export interface SipBridgeInit {
+  readonly service: TargetService;
+  readonly flows: BridgeFlows;
+  readonly media: MediaHub;
 }
 
 /** Unsupported requests get 405, 415, 416, 420 or 501 (node/wire/sip/request-check.ts). */
@@ -49,11 +49,11 @@ export const capabilityHeaders: readonly SipHeader[] = [
   { name: 'supported', value: CAPABILITIES.extensions.join(', ') },
 ];
 
-export function createBridge(init: BridgeInit): Bridge {
+export function createSipBridge(init: SipBridgeInit): SipBridge {
   const { service, flows } = init;
   return {
     ...init,
-    transactions: createTransactions(service, flows),
+    transactions: createTargetTransactions(service, flows),
     registrar: createRegistrar(service.counters.sip.bindings, service.options.sipBindingsMax),
     calls: new Map(),
     tags: 0,
@@ -63,29 +63,29 @@ export function createBridge(init: BridgeInit): Bridge {
 }
 
 /** Returns a tag that is unique for this server and the same in every run with this seed. */
-export function nextTag(bridge: Bridge): string {
+export function nextTag(bridge: SipBridge): string {
   const number = bridge.tags++;
-  return `${bitsAt(bridge.service.options.seed, STREAMS.sipTag, number).toString(36)}-${number}`;
+  return `${bitsAt(bridge.service.options.seed, RANDOM_STREAMS.sipTag, number).toString(36)}-${number}`;
 }
 
-export const contactOf = ({ localHost, localPort, transport }: Flow): string =>
+export const contactOf = ({ localHost, localPort, transport }: BridgeFlow): string =>
   `<sip:bridge@${bracketed(localHost)}:${localPort}${transport === 'TCP' ? ';transport=tcp' : ''}>`;
 
 /** Builds a Warning header that explains a rejection (RFC 3261, 20.43). */
-export const warning = (code: number, text: string): SipHeader => ({
+export const warningHeader = (code: number, text: string): SipHeader => ({
   name: 'warning',
   value: `${code} target "${text.replace(/["\\\r\n]/g, ' ')}"`,
 });
 
 /** Sends a final response outside of any call. */
 export function reply(
-  bridge: Bridge,
-  transaction: ServerTransaction,
+  bridge: SipBridge,
+  transaction: TargetServerTransaction,
   status: number,
   headers?: readonly SipHeader[],
   reason?: string,
 ): void {
-  if (transaction.request.method === 'INVITE') tick(bridge.service.counters.sip.calls.rejected, status);
+  if (transaction.request.method === 'INVITE') incrementCount(bridge.service.counters.sip.calls.rejected, status);
   const parts = { status, toTag: nextTag(bridge), headers: headers ?? [] };
   bridge.transactions.respond(transaction, reason === undefined ? parts : { ...parts, reason });
 }

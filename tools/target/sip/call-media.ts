@@ -5,31 +5,36 @@ import { parseSdp, type SessionDescription, writeSdp } from '../../../node/wire/
 import { parseMediaType } from '../../../node/wire/sip/headers.ts';
 import { headerOf, type SipRequest } from '../../../node/wire/sip/message.ts';
 import type { MediaStream, StreamPlan } from '../calls/media-stream.ts';
-import { tick } from '../counters.ts';
-import type { Bridge } from './bridge.ts';
-import type { Call, CallLine } from './call.ts';
-import { answerLines, describe, type Line, offerLine, settleOffer } from './offer-answer.ts';
+import { incrementCount } from '../counters.ts';
+import type { SipBridge } from './bridge.ts';
+import type { CallLine, SipBridgeCall } from './call.ts';
+import { answerLines, applyAnswerToLine, type BridgeMediaLine, bridgeOfferLine, sessionDescriptionOf } from './offer-answer.ts';
 
 /** Returns the session description of a request, `none` if it has none, or 400 if it is malformed. */
-export function sessionOf(bridge: Bridge, request: SipRequest): SessionDescription | 'none' | 400 {
+export function sessionOf(bridge: SipBridge, request: SipRequest): SessionDescription | 'none' | 400 {
   const type = parseMediaType(headerOf(request, 'content-type') ?? '')?.type;
   if (request.body.length === 0 || type !== 'application/sdp') return 'none';
   const parsed = parseSdp(Buffer.from(request.body).toString('utf8'));
   if (parsed.ok) return parsed.description;
-  tick(bridge.service.counters.sip.malformed, `sdp-${parsed.failure.kind}`);
+  incrementCount(bridge.service.counters.sip.malformed, `sdp-${parsed.failure.kind}`);
   return 400;
 }
 
-const plansOf = (call: Call): (StreamPlan | null)[] => call.lines.map(({ stream }) => stream?.plan ?? null);
+const plansOf = (call: SipBridgeCall): (StreamPlan | null)[] => call.lines.map(({ stream }) => stream?.plan ?? null);
 
 /** Returns the media lines that answer an offer, or a new offer if `offer` is null. Returns null if no line is acceptable. */
-export function linesFor(call: Call | null, offer: SessionDescription | null): Line[] | null {
-  if (offer === null) return [offerLine()];
+export function linesFor(call: SipBridgeCall | null, offer: SessionDescription | null): BridgeMediaLine[] | null {
+  if (offer === null) return [bridgeOfferLine()];
   const lines = answerLines(offer, call === null ? [] : plansOf(call));
   return lines.some(({ plan }) => plan !== null) ? lines : null;
 }
 
-async function streamFor(bridge: Bridge, call: Call, plan: StreamPlan, before: MediaStream | null): Promise<MediaStream | null> {
+async function streamFor(
+  bridge: SipBridge,
+  call: SipBridgeCall,
+  plan: StreamPlan,
+  before: MediaStream | null,
+): Promise<MediaStream | null> {
   const { media } = bridge;
   if (before !== null && before.plan.kind === plan.kind && media.change(before, plan)) return before;
   const stats = bridge.service.counters.sip;
@@ -45,7 +50,7 @@ async function streamFor(bridge: Bridge, call: Call, plan: StreamPlan, before: M
 }
 
 /** Opens and updates the streams for these lines. Returns the reason for a failure, or null. Opened streams are closed with the call. */
-export async function applyLines(bridge: Bridge, call: Call, lines: readonly Line[]): Promise<string | null> {
+export async function applyLines(bridge: SipBridge, call: SipBridgeCall, lines: readonly BridgeMediaLine[]): Promise<string | null> {
   const before = call.lines;
   const applied: CallLine[] = [];
   let problem: string | null = null;
@@ -68,12 +73,12 @@ export async function applyLines(bridge: Bridge, call: Call, lines: readonly Lin
 }
 
 /** Applies the answer that an ACK carries. Returns false if no stream remains. */
-export function applyAnswer(bridge: Bridge, call: Call, answer: SessionDescription): boolean {
+export function applyAnswer(bridge: SipBridge, call: SipBridgeCall, answer: SessionDescription): boolean {
   if (answer.media.length !== call.lines.length) return false;
   for (const [index, line] of call.lines.entries()) {
     const { stream } = line;
     if (stream === null) continue;
-    const plan = settleOffer(line.media, answer.media[index]!, stream.plan.remote === null ? null : stream.plan);
+    const plan = applyAnswerToLine(line.media, answer.media[index]!, stream.plan.remote === null ? null : stream.plan);
     if (plan !== null && bridge.media.change(stream, plan)) continue;
     bridge.media.close(stream);
     line.stream = null;
@@ -82,9 +87,9 @@ export function applyAnswer(bridge: Bridge, call: Call, answer: SessionDescripti
 }
 
 /** Returns the local session description, and increments its version if it has changed (RFC 3264, 8). */
-export function describeCall(call: Call): string {
+export function describeCall(call: SipBridgeCall): string {
   const media = call.lines.map((line) => line.media);
-  const write = (version: number): string => writeSdp(describe(media, call.invite.from.localHost, call.sdp.sessionId, version));
+  const write = (version: number): string => writeSdp(sessionDescriptionOf(media, call.invite.from.localHost, call.sdp.sessionId, version));
   const text = write(0);
   if (text !== call.sdp.text) {
     call.sdp.text = text;

@@ -10,14 +10,14 @@ import { BRANCH_COOKIE } from '../../../node/wire/sip/via.ts';
 import { viaText, writeRequest } from '../../../node/wire/sip/write.ts';
 import type { MediaStream } from '../calls/media-stream.ts';
 import { Seat } from '../calls/seat.ts';
-import { begin, end, tick } from '../counters.ts';
-import type { Meeting } from '../meetings.ts';
-import { type Bridge, contactOf, nextTag } from './bridge.ts';
-import type { Flow } from './flow.ts';
-import type { ServerTransaction } from './transactions.ts';
+import { countEnd, countStart, incrementCount } from '../counters.ts';
+import type { TargetMeeting } from '../meetings.ts';
+import { contactOf, nextTag, type SipBridge } from './bridge.ts';
+import type { BridgeFlow } from './flow.ts';
+import type { TargetServerTransaction } from './transactions.ts';
 
 /** The preconditions for answering: ports, the configured delay, and the PRACK of a reliable 180. */
-export type Awaited = 'ports' | 'delay' | 'prack';
+export type AnswerPrecondition = 'ports' | 'delay' | 'prack';
 export type TimerName = 'answer' | 'ack' | 'provisional' | 'session';
 
 /** Cause and text of the Reason header (RFC 3326) when the server ends a call. */
@@ -33,7 +33,7 @@ export const END_REASONS = {
   expired: { cause: 408, text: 'the session was not refreshed' },
   stopped: { cause: 503, text: 'the server is stopping' },
 } as const;
-export type EndReason = keyof typeof END_REASONS;
+export type SipHangUpReason = keyof typeof END_REASONS;
 
 export interface CallLine {
   /** As in the last local description. */
@@ -41,9 +41,9 @@ export interface CallLine {
   stream: MediaStream | null;
 }
 
-export interface Call {
+export interface SipBridgeCall {
   readonly key: string;
-  readonly invite: ServerTransaction;
+  readonly invite: TargetServerTransaction;
   readonly localTag: string;
   readonly meetingId: string;
   readonly routeSet: readonly string[];
@@ -51,10 +51,10 @@ export interface Call {
   readonly seat: Seat;
   remoteTarget: string;
   /** The flow of the last request in the dialog. */
-  flow: Flow;
+  flow: BridgeFlow;
   localCseq: number;
   remoteCseq: number;
-  readonly awaited: Set<Awaited>;
+  readonly awaited: Set<AnswerPrecondition>;
   /** Answers the call. Called when the last precondition is met. */
   onReady: () => void;
   lines: CallLine[];
@@ -65,16 +65,21 @@ export interface Call {
   /** The CSeq of the 2xx that awaits its ACK. With `isOffer`, the ACK carries the answer. */
   unacknowledged: { readonly cseq: number; readonly isOffer: boolean } | null;
   /** A hang-up deferred until the ACK, because no BYE may be sent before it (RFC 3261, 15). */
-  endOnAck: EndReason | null;
+  endOnAck: SipHangUpReason | null;
   readonly timers: Map<TimerName, () => void>;
 }
 
 export const callKey = (callId: string, localTag: string): string => `${localTag} ${callId}`;
 
-export function createCall(bridge: Bridge, invite: ServerTransaction, meeting: Meeting, remoteTarget: string): Call {
+export function createCall(
+  bridge: SipBridge,
+  invite: TargetServerTransaction,
+  meeting: TargetMeeting,
+  remoteTarget: string,
+): SipBridgeCall {
   const { request, from } = invite;
   const localTag = nextTag(bridge);
-  const call: Call = {
+  const call: SipBridgeCall = {
     key: callKey(request.callId, localTag),
     invite,
     localTag,
@@ -102,34 +107,34 @@ export function createCall(bridge: Bridge, invite: ServerTransaction, meeting: M
     timers: new Map(),
   };
   bridge.calls.set(call.key, call);
-  begin(bridge.service.counters.sip.calls);
+  countStart(bridge.service.counters.sip.calls);
   return call;
 }
 
 /** Returns the call whose Call-ID and both tags match, so that a partially forged request finds none. */
-export function callOf(bridge: Bridge, request: SipRequest): Call | undefined {
+export function callOf(bridge: SipBridge, request: SipRequest): SipBridgeCall | undefined {
   const call = bridge.calls.get(callKey(request.callId, request.toTag));
   return call?.invite.request.fromTag === request.fromTag ? call : undefined;
 }
 
 /** Sets a timer, replacing any with the same name. */
-export function setTimer(call: Call, name: TimerName, cancel: () => void): void {
+export function setTimer(call: SipBridgeCall, name: TimerName, cancel: () => void): void {
   clearTimer(call, name);
   call.timers.set(name, cancel);
 }
 
-export function clearTimer(call: Call, name: TimerName): void {
+export function clearTimer(call: SipBridgeCall, name: TimerName): void {
   call.timers.get(name)?.();
   call.timers.delete(name);
 }
 
 /** Marks a precondition as met. */
-export function arrive(call: Call, what: Awaited): void {
+export function meetPrecondition(call: SipBridgeCall, what: AnswerPrecondition): void {
   if (call.state === 'ringing' && call.awaited.delete(what) && call.awaited.size === 0) call.onReady();
 }
 
 /** Returns the flow for in-dialog requests: the next hop's address for UDP, or the caller's connection for TCP. */
-function flowTo(bridge: Bridge, call: Call, nextHop: string): Flow {
+function flowTo(bridge: SipBridge, call: SipBridgeCall, nextHop: string): BridgeFlow {
   if (call.flow.transport === 'TCP') return call.flow;
   const uri = sipUriIn(`<${nextHop}>`);
   // Host names are not resolved. Requests to such a caller go to the source address of its requests.
@@ -137,8 +142,8 @@ function flowTo(bridge: Bridge, call: Call, nextHop: string): Flow {
 }
 
 export function sendInDialog(
-  bridge: Bridge,
-  call: Call,
+  bridge: SipBridge,
+  call: SipBridgeCall,
   method: 'BYE' | 'UPDATE',
   headers: readonly SipHeader[],
   onEnd: (response: SipResponse | null) => void,
@@ -162,28 +167,28 @@ export function sendInDialog(
 }
 
 /** Releases the call's timers, media and participant. */
-function finish(bridge: Bridge, call: Call): void {
+function finish(bridge: SipBridge, call: SipBridgeCall): void {
   const { service, media } = bridge;
   call.state = 'ended';
   for (const name of [...call.timers.keys()]) clearTimer(call, name);
   for (const { stream } of call.lines) if (stream !== null) media.close(stream);
   call.lines = [];
-  end(service.counters.sip.calls);
+  countEnd(service.counters.sip.calls);
   call.seat.leave();
 }
 
 /** Rejects the INVITE of a call that is still ringing. */
-export function refuseCall(bridge: Bridge, call: Call, status: number, headers: readonly SipHeader[] = []): void {
+export function rejectCall(bridge: SipBridge, call: SipBridgeCall, status: number, headers: readonly SipHeader[] = []): void {
   const { transactions, service } = bridge;
   transactions.respond(call.invite, { status, toTag: call.localTag, headers });
-  tick(service.counters.sip.calls.rejected, status);
+  incrementCount(service.counters.sip.calls.rejected, status);
   finish(bridge, call);
   bridge.calls.delete(call.key);
 }
 
 /** Ends the call after the caller's BYE. */
-export function endByCaller(bridge: Bridge, call: Call): void {
-  tick(bridge.service.counters.sip.calls.ended, 'caller');
+export function endByCaller(bridge: SipBridge, call: SipBridgeCall): void {
+  incrementCount(bridge.service.counters.sip.calls.ended, 'caller');
   finish(bridge, call);
   bridge.calls.delete(call.key);
 }
@@ -192,16 +197,16 @@ export function endByCaller(bridge: Bridge, call: Call): void {
  * Ends a call in any state: with a rejection while it rings, otherwise with a BYE once the ACK allows one, or
  * immediately if `isUrgent`.
  */
-export function hangUp(bridge: Bridge, call: Call, why: EndReason, isUrgent = false): void {
+export function hangUp(bridge: SipBridge, call: SipBridgeCall, why: SipHangUpReason, isUrgent = false): void {
   const { cause, text } = END_REASONS[why];
   const reason: SipHeader = { name: 'reason', value: `SIP;cause=${cause};text="${text}"` };
   if (call.state === 'ended') return;
-  if (call.state === 'ringing') return refuseCall(bridge, call, 480, [reason]);
+  if (call.state === 'ringing') return rejectCall(bridge, call, 480, [reason]);
   if (call.unacknowledged !== null && !isUrgent) {
     call.endOnAck ??= why;
     return;
   }
-  tick(bridge.service.counters.sip.calls.ended, why);
+  incrementCount(bridge.service.counters.sip.calls.ended, why);
   finish(bridge, call);
   // Keep the dialog until the BYE completes, so that a crossing BYE still gets a response.
   sendInDialog(bridge, call, 'BYE', [reason], () => bridge.calls.delete(call.key));

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 
 export const REALM = 'quilt-target';
 
-export type Algorithm = 'md5' | 'sha-256';
+export type ServerDigestAlgorithm = 'md5' | 'sha-256';
 
 export interface NonceRules {
   readonly secret: string;
@@ -15,9 +15,9 @@ export interface NonceRules {
 }
 
 /** The parameters of an Authorization header, unquoted and with lower-case names. */
-export type Credentials = ReadonlyMap<string, string>;
+export type DigestParameters = ReadonlyMap<string, string>;
 
-const hash = (algorithm: Algorithm, text: string): string =>
+const hash = (algorithm: ServerDigestAlgorithm, text: string): string =>
   createHash(algorithm === 'md5' ? 'md5' : 'sha256')
     .update(text)
     .digest('hex');
@@ -35,7 +35,7 @@ function ageOf(nonce: string, rules: NonceRules): number | null {
 }
 
 /** Returns the value of the WWW-Authenticate header. */
-export function challengeOf(algorithm: Algorithm, rules: NonceRules, isStale: boolean): string {
+export function challengeOf(algorithm: ServerDigestAlgorithm, rules: NonceRules, isStale: boolean): string {
   const stale = isStale ? ', stale=true' : '';
   return `Digest realm="${REALM}", nonce="${nonceAt(rules)}", algorithm=${algorithm === 'md5' ? 'MD5' : 'SHA-256'}, qop="auth"${stale}`;
 }
@@ -43,7 +43,7 @@ export function challengeOf(algorithm: Algorithm, rules: NonceRules, isStale: bo
 const PARAMETER = /([a-z-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,"]+))\s*(?:,\s*|$)/iy;
 
 /** Parses `Digest a="b", c=d`. Returns null for anything else. */
-export function readCredentials(value: string): Credentials | null {
+export function readCredentials(value: string): DigestParameters | null {
   const scheme = /^Digest\s+/i.exec(value);
   if (scheme === null) return null;
   const parameters = new Map<string, string>();
@@ -56,8 +56,8 @@ export function readCredentials(value: string): Credentials | null {
   return parameters;
 }
 
-export interface AuthQuestion {
-  readonly algorithm: Algorithm;
+export interface DigestContext {
+  readonly algorithm: ServerDigestAlgorithm;
   readonly rules: NonceRules;
   readonly method: string;
   /** The Request-URI. Credentials for another URI are rejected (RFC 7616, 3.4.6). */
@@ -68,8 +68,8 @@ export interface AuthQuestion {
 /** `stale`: valid except that the nonce has expired. `foreign`: for another realm, algorithm or URI, so not counted as an attempt. */
 export type AuthVerdict = 'ok' | 'stale' | 'wrong' | 'foreign';
 
-export function judge(credentials: Credentials, question: AuthQuestion): AuthVerdict {
-  const { algorithm, rules, method, uri, password } = question;
+export function verifyCredentials(credentials: DigestParameters, context: DigestContext): AuthVerdict {
+  const { algorithm, rules, method, uri, password } = context;
   const of = (name: string): string => credentials.get(name) ?? '';
   const named = (of('algorithm') || 'MD5').toLowerCase();
   if (of('realm') !== REALM || named !== algorithm || of('uri') !== uri) return 'foreign';

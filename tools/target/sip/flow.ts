@@ -1,7 +1,7 @@
 // A flow to a SIP peer, over which messages arrive and are sent. A TCP flow is a connection and can close; a UDP flow
 // is only an address. listener.ts opens and closes flows.
 
-export interface Flow {
+export interface BridgeFlow {
   readonly transport: 'UDP' | 'TCP';
   /** The peer's address. */
   readonly host: string;
@@ -13,7 +13,7 @@ export interface Flow {
   send(bytes: Uint8Array): boolean;
 }
 
-export interface Flows {
+export interface BridgeFlows {
   /** Returns the UDP flow to an IP literal, or null if `host` is not one. */
-  udpTo(host: string, port: number): Flow | null;
+  udpTo(host: string, port: number): BridgeFlow | null;
 }

@@ -9,21 +9,21 @@ import type { SipMessage, SipParseFailure } from '../../../node/wire/sip/message
 import { parseSip } from '../../../node/wire/sip/parse.ts';
 import { writeResponse } from '../../../node/wire/sip/write.ts';
 import { createLocalHosts } from '../calls/local-host.ts';
-import { tick } from '../counters.ts';
-import type { Service } from '../service.ts';
-import type { Flow, Flows } from './flow.ts';
+import { incrementCount } from '../counters.ts';
+import type { TargetService } from '../service.ts';
+import type { BridgeFlow, BridgeFlows } from './flow.ts';
 
-export interface Listener extends Flows {
+export interface TargetSipListener extends BridgeFlows {
   readonly port: number;
   close(): void;
 }
 
-export interface ListenerInit {
-  readonly service: Service;
+export interface TargetSipListenerInit {
+  readonly service: TargetService;
   readonly network: UdpNetwork;
   /** IP literal to listen on. */
   readonly host: string;
-  readonly onMessage: (message: SipMessage, from: Flow) => void;
+  readonly onMessage: (message: SipMessage, from: BridgeFlow) => void;
 }
 
 /** Holds a burst of about 5,000 messages while the process is busy. */
@@ -36,21 +36,21 @@ const UNSENT_BYTES_MAX = 1_048_576;
 const HALF_MESSAGE_MS = 32_000;
 const BIND_ATTEMPTS = 20;
 
-function refuseMalformed(service: Service, failure: SipParseFailure, from: Flow): void {
-  tick(service.counters.sip.malformed, failure.kind);
-  const { answer, partial, detail } = failure;
+function refuseMalformed(service: TargetService, failure: SipParseFailure, from: BridgeFlow): void {
+  incrementCount(service.counters.sip.malformed, failure.kind);
+  const { responseStatus, partial, detail } = failure;
   // An ACK gets no response, and a response to a request without From or Call-ID could not be matched.
-  if (answer === null || partial === null || partial.method === 'ACK') return;
+  if (responseStatus === null || partial === null || partial.method === 'ACK') return;
   const reason = `${failure.kind} ${detail}`.replace(/[^\x20-\x7e]/g, ' ').slice(0, 80);
-  from.send(writeResponse(partial, { status: answer, reason, toTag: 'malformed', receivedHost: from.host, rport: from.port }));
+  from.send(writeResponse(partial, { status: responseStatus, reason, toTag: 'malformed', receivedHost: from.host, rport: from.port }));
 }
 
 /** Serves one TCP connection, with its flow and its framer. */
-function serve({ service, onMessage }: ListenerInit, socket: Socket, port: number): void {
+function serve({ service, onMessage }: TargetSipListenerInit, socket: Socket, port: number): void {
   const { remoteAddress, remotePort, localAddress } = socket;
   if (remoteAddress === undefined || remotePort === undefined || localAddress === undefined) return void socket.destroy();
   const plain = (address: string): string => address.replace(/^::ffff:(?=\d+\.)/, '');
-  const flow: Flow = {
+  const flow: BridgeFlow = {
     transport: 'TCP',
     host: plain(remoteAddress),
     port: remotePort,
@@ -79,17 +79,17 @@ function serve({ service, onMessage }: ListenerInit, socket: Socket, port: numbe
   // A peer can reset at any time. The `close` event that follows is sufficient.
   socket.on('error', () => {});
   socket.on('close', () => {
-    if (framer.pendingBytes() > 0) tick(service.counters.sip.malformed, 'cut-off');
+    if (framer.pendingBytes() > 0) incrementCount(service.counters.sip.malformed, 'cut-off');
   });
 }
 
-function createUdpFlows(socket: () => UdpSocket, localHostFor: (peer: string) => string): (peer: NetAddress) => Flow {
-  const flows = new WeakMap<NetAddress, Flow>();
+function createUdpFlows(socket: () => UdpSocket, localHostFor: (peer: string) => string): (peer: NetAddress) => BridgeFlow {
+  const flows = new WeakMap<NetAddress, BridgeFlow>();
   return (peer) => {
     const known = flows.get(peer);
     if (known !== undefined) return known;
     const { host, port } = peer;
-    const flow: Flow = {
+    const flow: BridgeFlow = {
       transport: 'UDP',
       host,
       port,
@@ -105,7 +105,7 @@ function createUdpFlows(socket: () => UdpSocket, localHostFor: (peer: string) =>
   };
 }
 
-function listenTcp(init: ListenerInit, port: number, sockets: Set<Socket>): Promise<Server> {
+function listenTcp(init: TargetSipListenerInit, port: number, sockets: Set<Socket>): Promise<Server> {
   const { host, service } = init;
   const server = createServer((socket) => {
     sockets.add(socket);
@@ -120,7 +120,7 @@ function listenTcp(init: ListenerInit, port: number, sockets: Set<Socket>): Prom
 }
 
 /** Rejects with the system error if the port is in use. */
-export async function openListener(init: ListenerInit): Promise<Listener> {
+export async function openTargetSipListener(init: TargetSipListenerInit): Promise<TargetSipListener> {
   const { service, network, host, onMessage } = init;
   const { sipPort } = service.options;
   const sockets = new Set<Socket>();

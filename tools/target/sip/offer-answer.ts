@@ -8,7 +8,7 @@ import type { Direction, MediaDescription, SdpCodec, SessionDescription } from '
 import type { StreamFormat, StreamPlan } from '../calls/media-stream.ts';
 
 /** One m-line of our answer: the plan for its stream, or null if it is rejected. */
-export interface Line {
+export interface BridgeMediaLine {
   readonly plan: StreamPlan | null;
   /** Our media description, without the port and host. */
   readonly media: MediaDescription;
@@ -38,7 +38,7 @@ function formatsOf(codec: SdpCodec, eventPayloadType: number | undefined): Map<n
   return formats;
 }
 
-function refused(media: MediaDescription): Line {
+function rejectedLine(media: MediaDescription): BridgeMediaLine {
   const { kind, protocol, formats, mid } = media;
   const nothing = { codecs: [], dtmf: [], ptimeMs: null, ssrc: null, cname: null, crypto: [], rtcp: null, isMuxed: false };
   return { plan: null, media: { kind, protocol, formats, mid, port: 0, host: '', direction: 'inactive', ...nothing } };
@@ -48,15 +48,15 @@ function refused(media: MediaDescription): Line {
  * Combines the peer's line with our codec choice. `before` is the stream's previous plan, whose address is kept for an
  * RFC 2543 hold (c=0.0.0.0).
  */
-function settle(kind: 'audio' | 'video', theirs: MediaDescription, codec: SdpCodec, before: StreamPlan | null): StreamPlan {
-  const direction = MIRRORED[theirs.direction];
-  const isOldHold = isUnspecified(theirs.host);
-  const events = theirs.dtmf.find(({ clockRateHz }) => clockRateHz === codec.clockRateHz);
-  const rtcpPort = theirs.isMuxed ? null : (theirs.rtcp?.port ?? Math.min(theirs.port + 1, 65_535));
+function negotiate(kind: 'audio' | 'video', remote: MediaDescription, codec: SdpCodec, before: StreamPlan | null): StreamPlan {
+  const direction = MIRRORED[remote.direction];
+  const isOldHold = isUnspecified(remote.host);
+  const events = remote.dtmf.find(({ clockRateHz }) => clockRateHz === codec.clockRateHz);
+  const rtcpPort = remote.isMuxed ? null : (remote.rtcp?.port ?? Math.min(remote.port + 1, 65_535));
   return {
     kind,
     formats: formatsOf(codec, events?.payloadType),
-    remote: isOldHold && before !== null ? before.remote : { host: theirs.host, port: theirs.port, rtcpPort },
+    remote: isOldHold && before !== null ? before.remote : { host: remote.host, port: remote.port, rtcpPort },
     sends: direction.includes('send') && !isOldHold,
     receives: direction.includes('recv'),
   };
@@ -66,24 +66,24 @@ function settle(kind: 'audio' | 'video', theirs: MediaDescription, codec: SdpCod
  * Answers an offer line by line. `before` holds the plans of the existing streams in a re-INVITE. If all lines are
  * rejected, the caller responds with 488.
  */
-export function answerLines(offer: SessionDescription, before: readonly (StreamPlan | null)[]): Line[] {
+export function answerLines(offer: SessionDescription, before: readonly (StreamPlan | null)[]): BridgeMediaLine[] {
   const taken = new Set<string>();
-  return offer.media.map((theirs, index) => {
-    const { kind } = theirs;
-    const isTaken = theirs.port === 0 || taken.has(kind) || !PROTOCOLS.includes(theirs.protocol.toUpperCase()) || isIP(theirs.host) === 0;
-    const codec = isTaken || !isServed(kind) ? undefined : theirs.codecs.find((each) => CODECS[kind].includes(keyOf(each)));
-    if (codec === undefined || !isServed(kind)) return refused(theirs);
+  return offer.media.map((remote, index) => {
+    const { kind } = remote;
+    const isTaken = remote.port === 0 || taken.has(kind) || !PROTOCOLS.includes(remote.protocol.toUpperCase()) || isIP(remote.host) === 0;
+    const codec = isTaken || !isServed(kind) ? undefined : remote.codecs.find((each) => CODECS[kind].includes(keyOf(each)));
+    if (codec === undefined || !isServed(kind)) return rejectedLine(remote);
     taken.add(kind);
-    const plan = settle(kind, theirs, codec, before[index] ?? null);
-    const dtmf = theirs.dtmf.filter(({ clockRateHz }) => clockRateHz === codec.clockRateHz).slice(0, 1);
+    const plan = negotiate(kind, remote, codec, before[index] ?? null);
+    const dtmf = remote.dtmf.filter(({ clockRateHz }) => clockRateHz === codec.clockRateHz).slice(0, 1);
     const direction: Direction = plan.sends ? (plan.receives ? 'sendrecv' : 'sendonly') : plan.receives ? 'recvonly' : 'inactive';
     const formats = [...plan.formats.keys()].join(' ');
-    return { plan, media: { ...theirs, formats, codecs: [codec], dtmf, direction, ssrc: null, cname: null, crypto: [], rtcp: null } };
+    return { plan, media: { ...remote, formats, codecs: [codec], dtmf, direction, ssrc: null, cname: null, crypto: [], rtcp: null } };
   });
 }
 
 /** Returns our offer for an INVITE without a body. */
-export function offerLine(): Line {
+export function bridgeOfferLine(): BridgeMediaLine {
   const codecs: SdpCodec[] = [
     { payloadType: 0, name: 'PCMU', clockRateHz: 8000 },
     { payloadType: 8, name: 'PCMA', clockRateHz: 8000 },
@@ -106,14 +106,19 @@ export function offerLine(): Line {
 }
 
 /** Applies the answer to one line of our offer. Returns null if the line was declined. `before` is the stream's previous plan. */
-export function settleOffer(offered: MediaDescription, theirs: MediaDescription, before: StreamPlan | null): StreamPlan | null {
-  const { kind } = theirs;
-  if (kind !== offered.kind || !isServed(kind) || theirs.port === 0 || isIP(theirs.host) === 0) return null;
-  const codec = theirs.codecs.find((each) => offered.codecs.some((own) => keyOf(own) === keyOf(each)));
-  return codec === undefined ? null : settle(kind, theirs, codec, before);
+export function applyAnswerToLine(offered: MediaDescription, remote: MediaDescription, before: StreamPlan | null): StreamPlan | null {
+  const { kind } = remote;
+  if (kind !== offered.kind || !isServed(kind) || remote.port === 0 || isIP(remote.host) === 0) return null;
+  const codec = remote.codecs.find((each) => offered.codecs.some((own) => keyOf(own) === keyOf(each)));
+  return codec === undefined ? null : negotiate(kind, remote, codec, before);
 }
 
 /** Builds our session description from lines that have their ports. The caller increments the version. */
-export function describe(lines: readonly MediaDescription[], host: string, sessionId: number, version: number): SessionDescription {
+export function sessionDescriptionOf(
+  lines: readonly MediaDescription[],
+  host: string,
+  sessionId: number,
+  version: number,
+): SessionDescription {
   return { originUser: '-', sessionId: String(sessionId), sessionVersion: String(version), host, media: lines };
 }

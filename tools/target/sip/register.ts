@@ -5,9 +5,9 @@
 import { addressHeader, contactsOf as contactsIn, numberHeader } from '../../../node/wire/sip/headers.ts';
 import type { SipHeader, SipRequest } from '../../../node/wire/sip/message.ts';
 import { parseUri, unescaped } from '../../../node/wire/sip/uri.ts';
-import { type Bridge, reply } from './bridge.ts';
-import { applyRegister, type Contact, type ContactChange, contactsOf, EXPIRES_S_MAX, EXPIRES_S_MIN } from './registrar.ts';
-import type { ServerTransaction } from './transactions.ts';
+import { reply, type SipBridge } from './bridge.ts';
+import { applyRegister, type ContactChange, contactsOf, EXPIRES_S_MAX, EXPIRES_S_MIN, type RegisteredContact } from './registrar.ts';
+import type { TargetServerTransaction } from './transactions.ts';
 
 const EXPIRES_S_DEFAULT = 3_600;
 
@@ -17,7 +17,7 @@ export function userOf(uri: string): string | null {
   return parsed?.kind === 'sip' && parsed.user !== null ? unescaped(parsed.user) : null;
 }
 
-export const contactHeaders = (contacts: readonly Contact[]): SipHeader[] =>
+export const contactHeaders = (contacts: readonly RegisteredContact[]): SipHeader[] =>
   contacts.map(({ uri, expiresS }) => ({ name: 'contact', value: `<${uri}>;expires=${expiresS}` }));
 
 /** Returns the requested changes, null for "remove all", or the status with which to reject the request. */
@@ -30,7 +30,7 @@ function changesOf(request: SipRequest): readonly ContactChange[] | null | 400 |
   return changes.some(({ expiresS }) => expiresS > 0 && expiresS < EXPIRES_S_MIN) ? 423 : changes;
 }
 
-export function receiveRegister(bridge: Bridge, transaction: ServerTransaction): void {
+export function receiveRegister(bridge: SipBridge, transaction: TargetServerTransaction): void {
   const { request } = transaction;
   const nowMs = bridge.service.clock.nowMs();
   const user = userOf(addressHeader(request, 'to')?.uri ?? '');

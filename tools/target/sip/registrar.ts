@@ -2,7 +2,7 @@
 // with its expiry. A user is identified by the user part of the address alone, because a test has only one domain.
 // Parsing and responses are in register.ts.
 
-import { begin, end, type Tally } from '../counters.ts';
+import { type ActivityCounter, countEnd, countStart } from '../counters.ts';
 
 interface Binding {
   uri: string;
@@ -13,7 +13,7 @@ interface Binding {
 
 export interface Registrar {
   readonly users: Map<string, Binding[]>;
-  readonly tally: Tally;
+  readonly tally: ActivityCounter;
   readonly bindingsMax: number;
 }
 
@@ -23,17 +23,17 @@ export interface ContactChange {
   readonly expiresS: number;
 }
 
-export type Contact = ContactChange;
+export type RegisteredContact = ContactChange;
 
 /** Shorter intervals get a 423, because they would overload a registrar with a million phones. Zero removes a binding. */
 export const EXPIRES_S_MIN = 10;
 export const EXPIRES_S_MAX = 86_400;
 const BINDINGS_PER_USER_MAX = 20;
 
-export const createRegistrar = (tally: Tally, bindingsMax: number): Registrar => ({ users: new Map(), tally, bindingsMax });
+export const createRegistrar = (tally: ActivityCounter, bindingsMax: number): Registrar => ({ users: new Map(), tally, bindingsMax });
 
 /** Returns a user's current contacts, newest first, and removes the expired ones. */
-export function contactsOf(registrar: Registrar, user: string, nowMs: number): Contact[] {
+export function contactsOf(registrar: Registrar, user: string, nowMs: number): RegisteredContact[] {
   const bindings = registrar.users.get(user) ?? [];
   const live = bindings.filter(({ expiresAtMs }) => expiresAtMs > nowMs);
   keep(registrar, user, live, bindings.length);
@@ -43,7 +43,7 @@ export function contactsOf(registrar: Registrar, user: string, nowMs: number): C
 function keep(registrar: Registrar, user: string, bindings: Binding[], before: number): void {
   if (bindings.length === 0) registrar.users.delete(user);
   else registrar.users.set(user, bindings);
-  if (before > bindings.length) end(registrar.tally, before - bindings.length);
+  if (before > bindings.length) countEnd(registrar.tally, before - bindings.length);
 }
 
 /** Removes all expired bindings, so that phones that never return use no memory. */
@@ -72,7 +72,7 @@ export function applyRegister(
   }
   const added = after.length - before.length;
   if (after.length > BINDINGS_PER_USER_MAX || (added > 0 && registrar.tally.active + added > registrar.bindingsMax)) return 'full';
-  for (let index = 0; index < added; index += 1) begin(registrar.tally);
+  for (let index = 0; index < added; index += 1) countStart(registrar.tally);
   keep(registrar, user, after, before.length);
   return 'done';
 }

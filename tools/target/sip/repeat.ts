@@ -1,31 +1,31 @@
 // SIP retransmission with exponential backoff (RFC 3261, 17.1.2.2 and 13.3.1.4). The interval starts at T1 and doubles
 // up to a limit, until the transaction times out.
 
-import type { Clock } from '../clock.ts';
+import type { TargetClock } from '../clock.ts';
 
 export const T1_MS = 500;
 export const T2_MS = 4_000;
 /** 64 * T1: the time for which a transaction waits and is remembered. */
 export const LIFETIME_MS = 64 * T1_MS;
 
-export interface Repetition {
-  readonly clock: Clock;
+export interface RetransmitOptions {
+  readonly clock: TargetClock;
   /** Maximum interval, or Infinity where the RFC has none. */
   readonly pauseMsMax: number;
-  readonly again: () => void;
+  readonly resend: () => void;
   /** Called after LIFETIME_MS. */
-  readonly giveUp: () => void;
+  readonly onTimeout: () => void;
 }
 
 /** Schedules the retransmissions and returns a function that stops them. The caller sends the first copy. */
-export function repeat({ clock, pauseMsMax, again, giveUp }: Repetition): () => void {
+export function retransmit({ clock, pauseMsMax, resend, onTimeout }: RetransmitOptions): () => void {
   const endsAtMs = clock.nowMs() + LIFETIME_MS;
   let cancel = (): void => {};
   const wait = (pauseMs: number): void => {
     const leftMs = endsAtMs - clock.nowMs();
     cancel = clock.after(Math.max(1, Math.min(pauseMs, leftMs)), () => {
-      if (leftMs <= pauseMs) return giveUp();
-      again();
+      if (leftMs <= pauseMs) return onTimeout();
+      resend();
       wait(Math.min(2 * pauseMs, pauseMsMax));
     });
   };

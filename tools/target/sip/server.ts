@@ -4,9 +4,9 @@
 import type { CallComponents, CallServer } from '../calls/dial-in.ts';
 import { drain } from '../clock.ts';
 import { receiveMessage } from './agent.ts';
-import { createBridge } from './bridge.ts';
+import { createSipBridge } from './bridge.ts';
 import { hangUp } from './call.ts';
-import { type ListenerInit, openListener } from './listener.ts';
+import { openTargetSipListener, type TargetSipListenerInit } from './listener.ts';
 import { sweepRegistrar } from './registrar.ts';
 
 const SWEEP_MS = 1_000;
@@ -14,10 +14,10 @@ const SWEEP_MS = 1_000;
 /** Rejects with the system error if the port cannot be bound. */
 export async function startSip({ service, network, media, host }: CallComponents): Promise<CallServer> {
   const { clock, options } = service;
-  const onMessage: ListenerInit['onMessage'] = (message, from) => receiveMessage(bridge, message, from);
-  const listener = await openListener({ service, network, host, onMessage });
+  const onMessage: TargetSipListenerInit['onMessage'] = (message, from) => receiveMessage(bridge, message, from);
+  const listener = await openTargetSipListener({ service, network, host, onMessage });
   service.ports.sip = listener.port;
-  const bridge = createBridge({ service, flows: listener, media });
+  const bridge = createSipBridge({ service, flows: listener, media });
   const stopSweeping = clock.every(SWEEP_MS, () => {
     bridge.transactions.sweep();
     sweepRegistrar(bridge.registrar, clock.nowMs());

@@ -4,8 +4,8 @@
 
 import { parseSessionExpires, tokenList } from '../../../node/wire/sip/headers.ts';
 import { headerOf, type SipHeader, type SipMessage, type SipRequest } from '../../../node/wire/sip/message.ts';
-import type { Bridge } from './bridge.ts';
-import { type Call, clearTimer, hangUp, sendInDialog, setTimer } from './call.ts';
+import type { SipBridge } from './bridge.ts';
+import { clearTimer, hangUp, type SipBridgeCall, sendInDialog, setTimer } from './call.ts';
 
 /** The minimum session interval (RFC 4028, section 5). */
 export const MIN_SE_S = 90;
@@ -20,18 +20,18 @@ export interface SessionTimer {
 /** Returns the timer that a request asks for, null for none, or 422 if the interval is too short. An unparsable header counts as none. */
 export function sessionTimerOf(request: SipRequest): SessionTimer | null | 422 {
   const value = headerOf(request, 'session-expires');
-  const asked = value === undefined ? null : parseSessionExpires(value);
-  if (asked === null) return null;
+  const requested = value === undefined ? null : parseSessionExpires(value);
+  if (requested === null) return null;
   const isSupported = tokenList(request, 'supported').has('timer') || tokenList(request, 'require').has('timer');
-  if (asked.seconds < MIN_SE_S && isSupported) return 422;
-  const seconds = Math.max(asked.seconds, MIN_SE_S);
-  const refresher = isSupported ? (asked.refresher ?? 'uac') : 'uas';
+  if (requested.seconds < MIN_SE_S && isSupported) return 422;
+  const seconds = Math.max(requested.seconds, MIN_SE_S);
+  const refresher = isSupported ? (requested.refresher ?? 'uac') : 'uas';
   const header = { name: 'session-expires', value: `${seconds};refresher=${refresher}` };
   return { seconds, refresher, headers: refresher === 'uac' ? [header, { name: 'require', value: 'timer' }] : [header] };
 }
 
 /** Section 10: the side that is not refreshing ends the session shortly before it expires. */
-function expireLater(bridge: Bridge, call: Call, seconds: number): void {
+function expireLater(bridge: SipBridge, call: SipBridgeCall, seconds: number): void {
   const waitMs = (seconds - Math.min(32, seconds / 3)) * 1000;
   setTimer(
     call,
@@ -40,7 +40,7 @@ function expireLater(bridge: Bridge, call: Call, seconds: number): void {
   );
 }
 
-function refresh(bridge: Bridge, call: Call, seconds: number): void {
+function refresh(bridge: SipBridge, call: SipBridgeCall, seconds: number): void {
   const headers = [
     { name: 'session-expires', value: `${seconds};refresher=uac` },
     { name: 'supported', value: 'timer' },
@@ -52,10 +52,10 @@ function refresh(bridge: Bridge, call: Call, seconds: number): void {
   });
 }
 
-const secondsOf = (response: SipMessage, asked: number): number =>
-  Math.max(MIN_SE_S, parseSessionExpires(headerOf(response, 'session-expires') ?? '')?.seconds ?? asked);
+const secondsOf = (response: SipMessage, requested: number): number =>
+  Math.max(MIN_SE_S, parseSessionExpires(headerOf(response, 'session-expires') ?? '')?.seconds ?? requested);
 
-function refreshLater(bridge: Bridge, call: Call, seconds: number): void {
+function refreshLater(bridge: SipBridge, call: SipBridgeCall, seconds: number): void {
   setTimer(
     call,
     'session',
@@ -64,7 +64,7 @@ function refreshLater(bridge: Bridge, call: Call, seconds: number): void {
 }
 
 /** Restarts the timer after a 2xx to INVITE or UPDATE. Null disables it. */
-export function startSessionTimer(bridge: Bridge, call: Call, timer: SessionTimer | null): void {
+export function startSessionTimer(bridge: SipBridge, call: SipBridgeCall, timer: SessionTimer | null): void {
   if (timer === null) clearTimer(call, 'session');
   else if (timer.refresher === 'uac') expireLater(bridge, call, timer.seconds);
   else refreshLater(bridge, call, timer.seconds);

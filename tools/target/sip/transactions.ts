@@ -6,17 +6,17 @@
 import type { SipRequest, SipResponse } from '../../../node/wire/sip/message.ts';
 import { isUniqueBranch } from '../../../node/wire/sip/via.ts';
 import { type ResponseParts, writeResponse } from '../../../node/wire/sip/write.ts';
-import { tick } from '../counters.ts';
-import type { Service } from '../service.ts';
-import type { Flow, Flows } from './flow.ts';
-import { LIFETIME_MS, repeat, T2_MS } from './repeat.ts';
+import { incrementCount } from '../counters.ts';
+import type { TargetService } from '../service.ts';
+import type { BridgeFlow, BridgeFlows } from './flow.ts';
+import { LIFETIME_MS, retransmit, T2_MS } from './repeat.ts';
 
-export interface ServerTransaction {
+export interface TargetServerTransaction {
   readonly key: string;
   readonly request: SipRequest;
   /** The flow on which the request arrived, and the flow for its responses. */
-  readonly from: Flow;
-  readonly flow: Flow;
+  readonly from: BridgeFlow;
+  readonly flow: BridgeFlow;
   /** Status of the last response, or 0. */
   status: number;
   response: Uint8Array | null;
@@ -25,19 +25,19 @@ export interface ServerTransaction {
   onCancel: (() => void) | null;
 }
 
-export interface Transactions {
+export interface TargetTransactions {
   /**
    * Returns the transaction of a new request. Returns null for a retransmission, which is handled here, or if there are
    * too many transactions.
    */
-  accept(request: SipRequest, from: Flow): ServerTransaction | null;
+  accept(request: SipRequest, from: BridgeFlow): TargetServerTransaction | null;
   /** Leaves a transaction unanswered, but remembers it for the usual time. */
-  ignore(transaction: ServerTransaction): void;
+  ignore(transaction: TargetServerTransaction): void;
   /** Returns the INVITE transaction that a CANCEL, or the ACK of a rejection, refers to. */
-  inviteOf(request: SipRequest): ServerTransaction | undefined;
-  respond(transaction: ServerTransaction, parts: ResponseParts): Uint8Array;
+  inviteOf(request: SipRequest): TargetServerTransaction | undefined;
+  respond(transaction: TargetServerTransaction, parts: ResponseParts): Uint8Array;
   /** Sends a request and reports its final response, or null on timeout. */
-  request(branch: string, bytes: Uint8Array, flow: Flow, onEnd: (response: SipResponse | null) => void): void;
+  request(branch: string, bytes: Uint8Array, flow: BridgeFlow, onEnd: (response: SipResponse | null) => void): void;
   /** Returns false if the response matches no transaction. */
   receiveResponse(response: SipResponse): boolean;
   pendingRequests(): number;
@@ -59,7 +59,7 @@ export function transactionKey(request: SipRequest, method = request.method): st
  * RFC 3261, 18.2.2, and RFC 3581: over TCP, respond on the same connection; over UDP, to the source host and the port
  * given by `rport` or Via.
  */
-function responseFlow({ via }: SipRequest, from: Flow, flows: Flows): Flow {
+function responseFlow({ via }: SipRequest, from: BridgeFlow, flows: BridgeFlows): BridgeFlow {
   if (from.transport === 'TCP' || via.rport !== undefined) return from;
   return flows.udpTo(from.host, via.port ?? 5060) ?? from;
 }
@@ -69,15 +69,15 @@ interface ClientTransaction {
   readonly stop: () => void;
 }
 
-export function createTransactions(service: Service, flows: Flows): Transactions {
+export function createTargetTransactions(service: TargetService, flows: BridgeFlows): TargetTransactions {
   const { clock } = service;
   const counters = service.counters.sip;
-  const servers = new Map<string, ServerTransaction>();
+  const servers = new Map<string, TargetServerTransaction>();
   /** Ordered by end time, because all are remembered equally long. */
-  let ended: { transaction: ServerTransaction; atMs: number }[] = [];
+  let ended: { transaction: TargetServerTransaction; atMs: number }[] = [];
   const clients = new Map<string, ClientTransaction>();
 
-  function forgetLater(transaction: ServerTransaction): void {
+  function forgetLater(transaction: TargetServerTransaction): void {
     const { method } = transaction.request;
     // TCP has no retransmissions, so only an INVITE must be kept, to wait for its ACK.
     if (transaction.from.transport === 'TCP' && method !== 'INVITE') servers.delete(transaction.key);
@@ -94,11 +94,11 @@ export function createTransactions(service: Service, flows: Flows): Transactions
         return null;
       }
       if (servers.size >= TRANSACTIONS_MAX) {
-        tick(counters.malformed, 'too-many');
+        incrementCount(counters.malformed, 'too-many');
         return null;
       }
       const flow = responseFlow(request, from, flows);
-      const transaction: ServerTransaction = { key, request, from, flow, status: 0, response: null, stop: () => {}, onCancel: null };
+      const transaction: TargetServerTransaction = { key, request, from, flow, status: 0, response: null, stop: () => {}, onCancel: null };
       servers.set(key, transaction);
       return transaction;
     },
@@ -114,7 +114,7 @@ export function createTransactions(service: Service, flows: Flows): Transactions
       if (parts.status < 200) return response;
       forgetLater(transaction);
       if (request.method === 'INVITE' && parts.status >= 300 && flow.transport === 'UDP') {
-        transaction.stop = repeat({ clock, pauseMsMax: T2_MS, again: () => flow.send(response), giveUp: () => {} });
+        transaction.stop = retransmit({ clock, pauseMsMax: T2_MS, resend: () => flow.send(response), onTimeout: () => {} });
       }
       return response;
     },
@@ -123,10 +123,10 @@ export function createTransactions(service: Service, flows: Flows): Transactions
         clients.delete(branch);
         onEnd(null);
       };
-      const again = (): void => {
+      const resend = (): void => {
         if (flow.transport === 'UDP') flow.send(bytes);
       };
-      clients.set(branch, { onEnd, stop: repeat({ clock, pauseMsMax: T2_MS, again, giveUp: end }) });
+      clients.set(branch, { onEnd, stop: retransmit({ clock, pauseMsMax: T2_MS, resend, onTimeout: end }) });
       flow.send(bytes);
     },
     receiveResponse(response) {

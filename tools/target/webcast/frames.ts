@@ -5,14 +5,14 @@ import { createHash } from 'node:crypto';
 
 export const OPCODES = { continuation: 0, text: 1, binary: 2, close: 8, ping: 9, pong: 10 } as const;
 
-export interface Frame {
+export interface ClientFrame {
   readonly opcode: number;
   readonly isFinal: boolean;
   readonly payload: Buffer;
 }
 
-export interface Reading {
-  readonly frames: readonly Frame[];
+export interface ParsedFrames {
+  readonly frames: readonly ClientFrame[];
   /** The beginning of an incomplete frame. */
   readonly rest: Buffer | null;
   /** The close code for a protocol violation or an oversized frame. */
@@ -43,8 +43,8 @@ export function closeFrame(code: number, reason = ''): Buffer {
 }
 
 /** Parses client frames. An unmasked frame or reserved bits are protocol violations. */
-export function readFrames(bytes: Buffer, payloadBytesMax: number): Reading {
-  const frames: Frame[] = [];
+export function readClientFrames(bytes: Buffer, payloadBytesMax: number): ParsedFrames {
+  const frames: ClientFrame[] = [];
   let at = 0;
   for (;;) {
     if (bytes.length - at < 2) break;

@@ -1,9 +1,10 @@
 // Viewer tokens, which consist of a number and a value derived from it and the seed. They are stateless, so they cost
 // no memory, and targets with the same seed accept each other's tokens.
 
-import { bitsAt, STREAMS } from '../chance.ts';
+import { bitsAt, RANDOM_STREAMS } from '../chance.ts';
 
-export const viewerToken = (seed: number, viewer: number): string => `${viewer}-${bitsAt(seed, STREAMS.viewer, viewer).toString(36)}`;
+export const viewerToken = (seed: number, viewer: number): string =>
+  `${viewer}-${bitsAt(seed, RANDOM_STREAMS.viewer, viewer).toString(36)}`;
 
 /** Returns the viewer's number, or undefined for an invalid token. */
 export function viewerOfToken(seed: number, token: string | null | undefined): number | undefined {

@@ -2,23 +2,23 @@
 // reassembles fragmented messages, passes them on, and reports when it closes. The webcast interprets the messages.
 
 import type { Socket } from 'node:net';
-import { closeFrame, frameOf, OPCODES, readFrames } from './frames.ts';
+import { closeFrame, frameOf, OPCODES, readClientFrames } from './frames.ts';
 import type { Webcast } from './webcast.ts';
 
-export interface ViewerPlace {
+export interface ViewerPlacement {
   readonly webcast: Webcast;
   /** The viewer's slot in the heartbeat cycle. */
   readonly slot: number;
 }
 
 export interface ViewerEvents {
-  message(viewer: Viewer, text: string): void;
-  left(viewer: Viewer): void;
+  message(viewer: WebcastViewer, text: string): void;
+  left(viewer: WebcastViewer): void;
 }
 
 /** The socket refers to its viewer, so that all sockets can share their listeners. */
 interface ViewerSocket extends Socket {
-  viewer?: Viewer;
+  viewer?: WebcastViewer;
 }
 
 /** A client that has not closed this long after the close frame is disconnected. */
@@ -26,14 +26,14 @@ const CLOSE_MS = 2_000;
 
 const PING = frameOf(OPCODES.ping, Buffer.alloc(0));
 
-export class Viewer {
+export class WebcastViewer {
   readonly id: number;
   readonly webcast: Webcast;
   readonly slot: number;
   readonly socket: Socket;
   readonly events: ViewerEvents;
   readonly bytesMax: number;
-  isHeard = true;
+  isResponsive = true;
   isClosing = false;
   refusedMessages = 0;
   /** ID of the last poll that the viewer answered. */
@@ -41,7 +41,7 @@ export class Viewer {
   #rest: Buffer | null = null;
   #fragments: Buffer | null = null;
 
-  constructor(id: number, { webcast, slot }: ViewerPlace, socket: Socket, events: ViewerEvents, bytesMax: number) {
+  constructor(id: number, { webcast, slot }: ViewerPlacement, socket: Socket, events: ViewerEvents, bytesMax: number) {
     this.id = id;
     this.webcast = webcast;
     this.slot = slot;
@@ -56,7 +56,7 @@ export class Viewer {
   }
 
   ping(): void {
-    this.isHeard = false;
+    this.isResponsive = false;
     this.socket.write(PING);
   }
 
@@ -68,8 +68,8 @@ export class Viewer {
   }
 
   receive(bytes: Buffer): void {
-    this.isHeard = true;
-    const { frames, rest, breach } = readFrames(this.#rest === null ? bytes : Buffer.concat([this.#rest, bytes]), this.bytesMax);
+    this.isResponsive = true;
+    const { frames, rest, breach } = readClientFrames(this.#rest === null ? bytes : Buffer.concat([this.#rest, bytes]), this.bytesMax);
     this.#rest = rest;
     for (const { opcode, isFinal, payload } of frames) {
       if (this.isClosing) return;

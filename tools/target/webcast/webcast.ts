@@ -3,9 +3,9 @@
 // has a viewer.
 
 import type { WebcastStats } from '../counters.ts';
-import type { Service } from '../service.ts';
+import type { TargetService } from '../service.ts';
 import { textFrame } from './frames.ts';
-import type { Viewer } from './viewer.ts';
+import type { WebcastViewer } from './viewer.ts';
 
 interface Poll {
   readonly id: number;
@@ -16,26 +16,26 @@ interface Poll {
 }
 
 /** Viewers written to before yielding, which takes about 10 ms. */
-const TURN_VIEWERS = 2_000;
-const TURN_MS = 1;
+const BATCH_VIEWERS = 2_000;
+const BATCH_PAUSE_MS = 1;
 const QUESTION = { question: 'Can you hear us well?', choices: ['yes', 'no'] };
 
 export class Webcast {
   readonly id: string;
-  readonly viewers = new Set<Viewer>();
-  readonly #service: Service;
+  readonly viewers = new Set<WebcastViewer>();
+  readonly #service: TargetService;
   readonly #stats: WebcastStats;
   readonly #queue: Buffer[] = [];
   #isSending = false;
   #poll: Poll | null = null;
   #pollCount = 0;
   #eventCount = 0;
-  #toldViewers = 0;
+  #announcedViewers = 0;
   #chatCount = 0;
   #chatSecond = 0;
   readonly #lastMs: { event: number; poll: number; news: number };
 
-  constructor(service: Service, id: string) {
+  constructor(service: TargetService, id: string) {
     this.id = id;
     this.#service = service;
     this.#stats = service.counters.webcasts;
@@ -48,16 +48,16 @@ export class Webcast {
     return { id: this.id, viewers: this.viewers.size, events: this.#eventCount, poll: this.#poll && { id, question, choices, answers } };
   }
 
-  ask({ question = QUESTION.question, choices = QUESTION.choices }: { question?: string; choices?: readonly string[] }): number {
+  startPoll({ question = QUESTION.question, choices = QUESTION.choices }: { question?: string; choices?: readonly string[] }): number {
     this.#pollCount += 1;
     this.#poll = { id: this.#pollCount, question, choices, answers: choices.map(() => 0), hasNews: false };
     this.#lastMs.poll = this.#service.clock.nowMs();
-    this.tellAll({ type: 'poll', poll: this.#pollCount, question, choices, sentAt: this.#wallMs() });
+    this.broadcast({ type: 'poll', poll: this.#pollCount, question, choices, sentAt: this.#wallMs() });
     return this.#pollCount;
   }
 
   /** Returns why the poll answer is rejected, or undefined if it was counted. */
-  answer(viewer: Viewer, pollId: unknown, choice: unknown): string | undefined {
+  answer(viewer: WebcastViewer, pollId: unknown, choice: unknown): string | undefined {
     const poll = this.#poll;
     if (poll === null || pollId !== poll.id) return 'no such poll is open';
     const index = typeof choice === 'number' ? choice : poll.choices.indexOf(String(choice));
@@ -70,14 +70,14 @@ export class Webcast {
   }
 
   /** Returns whether the message was broadcast. Messages above the per-second limit are dropped. */
-  chat(viewer: Viewer, message: Readonly<Record<string, unknown>>): boolean {
+  chat(viewer: WebcastViewer, message: Readonly<Record<string, unknown>>): boolean {
     const second = Math.floor(this.#service.clock.nowMs() / 1_000);
     if (second !== this.#chatSecond) this.#chatCount = 0;
     this.#chatSecond = second;
     this.#chatCount += 1;
     if (this.#chatCount > this.#service.settings.webcastChatRps) return false;
     const { id, text, sentAt } = message;
-    this.tellAll({ type: 'chat', id, from: viewer.id, text, sentAt });
+    this.broadcast({ type: 'chat', id, from: viewer.id, text, sentAt });
     return true;
   }
 
@@ -87,24 +87,24 @@ export class Webcast {
     if (nowMs - this.#lastMs.event >= settings.webcastEventMs) {
       this.#lastMs.event = nowMs;
       this.#eventCount += 1;
-      this.tellAll({ type: 'event', id: this.#eventCount, sentAt: this.#wallMs() });
+      this.broadcast({ type: 'event', id: this.#eventCount, sentAt: this.#wallMs() });
     }
-    if (settings.webcastPollMs !== null && nowMs - this.#lastMs.poll >= settings.webcastPollMs) this.ask({});
+    if (settings.webcastPollMs !== null && nowMs - this.#lastMs.poll >= settings.webcastPollMs) this.startPoll({});
     if (nowMs - this.#lastMs.news < settings.webcastNewsMs) return;
-    const hasNewViewers = this.viewers.size !== this.#toldViewers;
+    const hasNewViewers = this.viewers.size !== this.#announcedViewers;
     if (!hasNewViewers && this.#poll?.hasNews !== true) return;
     this.#lastMs.news = nowMs;
     if (hasNewViewers) {
-      this.#toldViewers = this.viewers.size;
-      this.tellAll({ type: 'presence', viewers: this.#toldViewers });
+      this.#announcedViewers = this.viewers.size;
+      this.broadcast({ type: 'presence', viewers: this.#announcedViewers });
     }
     if (this.#poll?.hasNews === true) {
       this.#poll.hasNews = false;
-      this.tellAll({ type: 'results', poll: this.#poll.id, answers: this.#poll.answers });
+      this.broadcast({ type: 'results', poll: this.#poll.id, answers: this.#poll.answers });
     }
   }
 
-  tellAll(message: object): void {
+  broadcast(message: object): void {
     this.#stats.broadcasts += 1;
     this.#queue.push(textFrame(message));
     if (!this.#isSending) this.#next();
@@ -121,17 +121,17 @@ export class Webcast {
     if (frame !== undefined) this.#deliver(frame, this.viewers.values());
   }
 
-  #deliver(frame: Buffer, viewers: SetIterator<Viewer>): void {
-    for (let count = 0; count < TURN_VIEWERS; count += 1) {
+  #deliver(frame: Buffer, viewers: SetIterator<WebcastViewer>): void {
+    for (let count = 0; count < BATCH_VIEWERS; count += 1) {
       const { value: viewer, done } = viewers.next();
-      if (done) return void this.#service.clock.after(TURN_MS, () => this.#next());
-      this.tell(viewer, frame);
+      if (done) return void this.#service.clock.after(BATCH_PAUSE_MS, () => this.#next());
+      this.sendTo(viewer, frame);
     }
-    this.#service.clock.after(TURN_MS, () => this.#deliver(frame, viewers));
+    this.#service.clock.after(BATCH_PAUSE_MS, () => this.#deliver(frame, viewers));
   }
 
   /** A viewer that reads too slowly is dropped, as in a room. */
-  tell(viewer: Viewer, frame: Buffer): void {
+  sendTo(viewer: WebcastViewer, frame: Buffer): void {
     if (viewer.isClosing || viewer.socket.destroyed) return;
     if (viewer.socket.writableLength > this.#service.options.bufferedBytesMax) {
       this.#stats.viewers.slowDropped += 1;

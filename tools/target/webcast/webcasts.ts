@@ -4,11 +4,11 @@
 
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import { begin, end } from '../counters.ts';
-import type { Service } from '../service.ts';
+import { countEnd, countStart } from '../counters.ts';
+import type { TargetService } from '../service.ts';
 import { acceptOf, textFrame } from './frames.ts';
 import { viewerOfToken } from './tokens.ts';
-import { Viewer } from './viewer.ts';
+import { WebcastViewer } from './viewer.ts';
 import { Webcast } from './webcast.ts';
 
 const TICK_MS = 100;
@@ -19,13 +19,13 @@ const REFUSED_MESSAGES_MAX = 10;
 const CLOSE = { stopping: 1001, tooManyErrors: 1008 };
 
 export class Webcasts {
-  readonly #service: Service;
+  readonly #service: TargetService;
   readonly #byId = new Map<string, Webcast>();
-  readonly #slots = Array.from({ length: SLOTS }, () => new Set<Viewer>());
+  readonly #slots = Array.from({ length: SLOTS }, () => new Set<WebcastViewer>());
   readonly #stops: (() => void)[];
   #slot = 0;
 
-  constructor(service: Service) {
+  constructor(service: TargetService) {
     this.#service = service;
     const { clock, options } = service;
     this.#stops = [
@@ -45,15 +45,15 @@ export class Webcasts {
     const viewerId = viewerOfToken(this.#service.options.seed, token);
     if (viewerId === undefined) return 401;
     const key = headers['sec-websocket-key'] ?? '';
-    const isProper = method === 'GET' && headers['sec-websocket-version'] === '13' && /^[\w+/]{22}==$/.test(key);
-    if (!isProper || headers.upgrade?.toLowerCase() !== 'websocket') return 400;
+    const isValid = method === 'GET' && headers['sec-websocket-version'] === '13' && /^[\w+/]{22}==$/.test(key);
+    if (!isValid || headers.upgrade?.toLowerCase() !== 'websocket') return 400;
     const webcast = this.#byId.get(id) ?? new Webcast(this.#service, id);
     this.#byId.set(id, webcast);
     const { viewers } = this.#service.counters.webcasts;
     const place = { webcast, slot: viewers.total % SLOTS };
-    const viewer = new Viewer(viewerId, place, socket, this, this.#service.options.messageBytesMax);
+    const viewer = new WebcastViewer(viewerId, place, socket, this, this.#service.options.messageBytesMax);
     this.#slots[place.slot]!.add(viewer);
-    begin(viewers);
+    countStart(viewers);
     webcast.viewers.add(viewer);
     const lines = [
       'HTTP/1.1 101 Switching Protocols',
@@ -67,48 +67,48 @@ export class Webcasts {
     return 101;
   }
 
-  message(viewer: Viewer, text: string): void {
+  message(viewer: WebcastViewer, text: string): void {
     const { webcast } = viewer;
     const counts = this.#service.counters.webcasts.in;
     const message = parse(text);
-    let complaint: string | undefined;
+    let error: string | undefined;
     switch (message?.type) {
       case 'ping':
         counts.pings += 1;
-        webcast.tell(viewer, textFrame({ type: 'pong', id: message.id }));
+        webcast.sendTo(viewer, textFrame({ type: 'pong', id: message.id }));
         return;
       case 'chat':
         if (webcast.chat(viewer, message)) counts.chat += 1;
         else counts.refused += 1;
         return;
       case 'answer':
-        complaint = webcast.answer(viewer, message.poll, message.choice);
-        if (complaint === undefined) counts.answers += 1;
+        error = webcast.answer(viewer, message.poll, message.choice);
+        if (error === undefined) counts.answers += 1;
         break;
       default:
-        complaint = 'expected a JSON object with type chat, answer or ping';
+        error = 'expected a JSON object with type chat, answer or ping';
     }
-    if (complaint === undefined) return;
+    if (error === undefined) return;
     counts.refused += 1;
     viewer.refusedMessages += 1;
-    webcast.tell(viewer, textFrame({ type: 'error', reason: complaint }));
+    webcast.sendTo(viewer, textFrame({ type: 'error', reason: error }));
     if (viewer.refusedMessages < REFUSED_MESSAGES_MAX) return;
     this.#service.counters.webcasts.viewers.closedForErrors += 1;
     viewer.close(CLOSE.tooManyErrors, 'too many refused messages');
   }
 
-  left(viewer: Viewer): void {
+  left(viewer: WebcastViewer): void {
     const { webcast, slot } = viewer;
     if (!this.#slots[slot]!.delete(viewer)) return;
     webcast.viewers.delete(viewer);
     if (webcast.viewers.size === 0) this.#byId.delete(webcast.id);
-    end(this.#service.counters.webcasts.viewers);
+    countEnd(this.#service.counters.webcasts.viewers);
   }
 
   #pingSlot(): void {
     this.#slot = (this.#slot + 1) % SLOTS;
     for (const viewer of this.#slots[this.#slot]!) {
-      if (viewer.isHeard) viewer.ping();
+      if (viewer.isResponsive) viewer.ping();
       else {
         this.#service.counters.webcasts.viewers.silentDropped += 1;
         viewer.socket.destroy();

@@ -3,65 +3,65 @@
 // to a third party or resolve a name. Media routing is in whip-sessions.ts and room.ts.
 
 import { CongestionFeedback } from '../../../node/webrtc/congestion-feedback.ts';
-import type { Link, LinkFailure, LinkListener, LinkParameters, Links } from '../../../node/webrtc/link/types.ts';
-import { PROFILES } from '../../../node/webrtc/profiles.ts';
-import { RtcpOut } from '../../../node/webrtc/rtcp-out.ts';
+import type { LinkFailure, LinkListener, LinkParameters, WebrtcLink, WebrtcLinks } from '../../../node/webrtc/link/types.ts';
+import { PUBLISH_PROFILES } from '../../../node/webrtc/profiles.ts';
+import { RtcpSender } from '../../../node/webrtc/rtcp-out.ts';
 import { parseRtcp } from '../../../node/wire/rtcp.ts';
 import { type FeedbackListener, readFeedback } from '../../../node/wire/rtcp-feedback.ts';
 import { rtpPayloadEnd, rtpPayloadStart } from '../../../node/wire/rtp.ts';
 import { type RtcDescription, type RtcSection, writeRtcDescription } from '../../../node/wire/sdp-webrtc.ts';
-import { drawAt, STREAMS } from '../chance.ts';
-import { begin, end, tick, type WebrtcStats } from '../counters.ts';
-import type { Service } from '../service.ts';
-import type { Feeds } from './feed.ts';
-import { Inbound } from './inbound.ts';
-import type { Line } from './lines.ts';
-import { Outbound, type WayOut } from './outbound.ts';
+import { drawAt, RANDOM_STREAMS } from '../chance.ts';
+import { countEnd, countStart, incrementCount, type WebrtcStats } from '../counters.ts';
+import type { TargetService } from '../service.ts';
+import type { MediaFeeds } from './feed.ts';
+import { InboundStream } from './inbound.ts';
+import type { MediaLine } from './lines.ts';
+import { OutboundStream, type RtpOutput } from './outbound.ts';
 
 /** Timeout for an SDP answer, for ICE and for DTLS. */
-export const TIMEOUT_MS = 15_000;
-const CHORE_MS = 50;
-const REPORT_CHORES = 20;
+export const NEGOTIATION_TIMEOUT_MS = 15_000;
+const TICK_MS = 50;
+const TICKS_PER_REPORT = 20;
 const FIRST_SSRC = 1_000;
 
-export interface ConnectionOwner {
+export interface PeerConnectionOwner {
   secured(): void;
   /** Called once, whichever side closed the connection. */
   closed(why: string): void;
 }
 
-export class Connection implements LinkListener, WayOut {
+export class ServerPeerConnection implements LinkListener, RtpOutput {
   readonly out: Uint8Array;
-  readonly inbound: Inbound[] = [];
+  readonly inbound: InboundStream[] = [];
   /** Keyed by SSRC. */
-  readonly outbound = new Map<number, Outbound>();
-  readonly feeds: Feeds = {};
+  readonly outbound = new Map<number, OutboundStream>();
+  readonly feeds: MediaFeeds = {};
   readonly candidates = new Set<string>();
   isSecured = false;
-  readonly #service: Service;
+  readonly #service: TargetService;
   readonly #stats: WebrtcStats;
-  readonly #links: Links;
-  readonly #owner: ConnectionOwner;
+  readonly #links: WebrtcLinks;
+  readonly #owner: PeerConnectionOwner;
   readonly #gathered = Promise.withResolvers<void>();
-  #link: Link | null = null;
+  #link: WebrtcLink | null = null;
   #congestion: CongestionFeedback | null = null;
   #hasReducedRtcp = true;
   #lastSsrc = FIRST_SSRC;
   #version = 0;
-  #stopChores = (): void => {};
+  #stopTicks = (): void => {};
   #isClosed = false;
 
-  constructor(service: Service, links: Links, owner: ConnectionOwner) {
+  constructor(service: TargetService, links: WebrtcLinks, owner: PeerConnectionOwner) {
     this.out = links.out;
     this.#service = service;
     this.#stats = service.counters.webrtc;
     this.#links = links;
     this.#owner = owner;
-    begin(this.#stats.connections);
+    countStart(this.#stats.connections);
   }
 
   /** `client` is the client's signaling address. Resolves to null if the connection was closed. */
-  async open(client: string, offered: LinkParameters | null): Promise<Link | null> {
+  async open(client: string, offered: LinkParameters | null): Promise<WebrtcLink | null> {
     try {
       this.#link = await this.#links.open({
         offered,
@@ -70,7 +70,7 @@ export class Connection implements LinkListener, WayOut {
         isRelayOnly: false,
         ports: 'own',
         channels: null,
-        timeoutMs: TIMEOUT_MS,
+        timeoutMs: NEGOTIATION_TIMEOUT_MS,
         admitTarget() {},
         listener: this,
       });
@@ -100,21 +100,21 @@ export class Connection implements LinkListener, WayOut {
   }
 
   /** Adds an incoming stream. Call it at most once per media kind, before the connection is secured. */
-  receive(line: Line): Inbound {
-    const inbound = new Inbound(line, this.#service);
+  receive(line: MediaLine): InboundStream {
+    const inbound = new InboundStream(line, this.#service);
     this.inbound.push(inbound);
     this.feeds[line.kind] = inbound.feed;
     return inbound;
   }
 
-  send(line: Line): Outbound {
+  send(line: MediaLine): OutboundStream {
     this.#lastSsrc += 2;
-    const outbound = new Outbound(line, this.#lastSsrc, this);
+    const outbound = new OutboundStream(line, this.#lastSsrc, this);
     this.outbound.set(outbound.ssrc, outbound);
     return outbound;
   }
 
-  stopSending(outbound: Outbound): void {
+  stopSending(outbound: OutboundStream): void {
     outbound.follow(undefined);
     this.outbound.delete(outbound.ssrc);
   }
@@ -122,7 +122,7 @@ export class Connection implements LinkListener, WayOut {
   sendRtp(length: number): void {
     const { rtp, injected } = this.#stats;
     const { options, settings } = this.#service;
-    if (drawAt(options.seed, STREAMS.webrtcLoss, rtp.out + injected.rtpLoss) < settings.rtpLossRate) injected.rtpLoss += 1;
+    if (drawAt(options.seed, RANDOM_STREAMS.webrtcLoss, rtp.out + injected.rtpLoss) < settings.rtpLossRate) injected.rtpLoss += 1;
     else {
       rtp.out += 1;
       this.#link?.sendRtp(length);
@@ -132,12 +132,12 @@ export class Connection implements LinkListener, WayOut {
   close(why: string): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#stopChores();
+    this.#stopTicks();
     for (const outbound of this.outbound.values()) this.stopSending(outbound);
     this.#link?.close();
     this.#gathered.resolve();
-    end(this.#stats.connections);
-    tick(this.#stats.connections.ended, why);
+    countEnd(this.#stats.connections);
+    incrementCount(this.#stats.connections.ended, why);
     this.#owner.closed(why);
   }
 
@@ -152,21 +152,21 @@ export class Connection implements LinkListener, WayOut {
 
   secured(): void {
     const { clock } = this.#service;
-    const rtcp = new RtcpOut(this.#link as Link, this.out, {
+    const rtcp = new RtcpSender(this.#link as WebrtcLink, this.out, {
       ssrc: FIRST_SSRC,
       name: 'target',
-      sends: PROFILES.viewer,
+      sends: PUBLISH_PROFILES.viewer,
       hasChannels: false,
     });
     rtcp.isReduced = this.#hasReducedRtcp;
     this.#congestion = new CongestionFeedback(rtcp);
     this.#congestion.setLines(this.inbound.map(({ line }) => line));
-    let chores = 0;
-    this.#stopChores = clock.every(CHORE_MS, () => {
+    let ticks = 0;
+    this.#stopTicks = clock.every(TICK_MS, () => {
       const nowMs = clock.nowMs();
-      this.#congestion?.tell(nowMs, () => []);
-      for (const inbound of this.inbound) inbound.ask(rtcp, nowMs);
-      if (++chores % REPORT_CHORES !== 0) return;
+      this.#congestion?.sendFeedback(nowMs, () => []);
+      for (const inbound of this.inbound) inbound.sendFeedback(rtcp, nowMs);
+      if (++ticks % TICKS_PER_REPORT !== 0) return;
       const senders = [...this.outbound.values()].flatMap((each) => each.report(nowMs) ?? []);
       const blocks = this.inbound.flatMap((each) => each.report(nowMs) ?? []);
       rtcp.report(senders, blocks, false);
@@ -181,7 +181,7 @@ export class Connection implements LinkListener, WayOut {
     const to = from < 0 ? from : rtpPayloadEnd(bytes, start, from, stop);
     if (to < 0) return this.rejected('malformed');
     this.#stats.rtp.in += 1;
-    this.#congestion?.take(bytes, start, from, stop, atMs);
+    this.#congestion?.onPacket(bytes, start, from, stop, atMs);
     for (const inbound of this.inbound) inbound.take(bytes, start, from, to, atMs);
   }
 
@@ -209,7 +209,7 @@ export class Connection implements LinkListener, WayOut {
   };
 
   rejected(kind: string): void {
-    tick(this.#stats.rtp.rejected, kind);
+    incrementCount(this.#stats.rtp.rejected, kind);
   }
 
   /** The link has no data channels. */
@@ -220,4 +220,4 @@ export class Connection implements LinkListener, WayOut {
   }
 }
 
-export const isFull = ({ counters, options }: Service): boolean => counters.webrtc.connections.active >= options.webrtcConnectionsMax;
+export const isFull = ({ counters, options }: TargetService): boolean => counters.webrtc.connections.active >= options.webrtcConnectionsMax;

@@ -2,8 +2,8 @@
 // packets for retransmission, and coalesces the key frame requests of its subscribers. Video is forwarded a frame at a
 // time, because each subscriber has its own socket and consecutive packets on one socket need only one system call.
 
-import type { MediaKind } from '../../../node/webrtc/types.ts';
-import { PICTURE_FORMATS } from '../../../node/wire/pictures/formats.ts';
+import type { RtcMediaKind } from '../../../node/webrtc/types.ts';
+import { VIDEO_PAYLOAD_FORMATS } from '../../../node/wire/pictures/formats.ts';
 import type { TargetOptions } from '../options.ts';
 
 export const TICKS_PER_MS = { audio: 48, video: 90 } as const;
@@ -14,7 +14,7 @@ export const PACKETS_KEPT = 256;
 const BURST_PACKETS = 16;
 const KEY_GAP_MS_MIN = 300;
 
-export interface Packet {
+export interface FeedPacket {
   /** Extended sequence number, not limited to 16 bits. */
   sequence: number;
   timestamp: number;
@@ -27,27 +27,27 @@ export interface Packet {
   end: number;
 }
 
-export interface Follower {
-  pass(packet: Packet, atMs: number): void;
+export interface FeedSubscriber {
+  pass(packet: FeedPacket, atMs: number): void;
 }
 
-export type Feeds = Partial<Record<MediaKind, Feed>>;
+export type MediaFeeds = Partial<Record<RtcMediaKind, MediaFeed>>;
 
-export class Feed {
-  readonly followers = new Set<Follower>();
+export class MediaFeed {
+  readonly subscribers = new Set<FeedSubscriber>();
   readonly #codec: TargetOptions['webrtcCodec'] | null;
-  readonly #kept: Packet[] = [];
-  readonly #burst: Packet[] = [];
+  readonly #kept: FeedPacket[] = [];
+  readonly #burst: FeedPacket[] = [];
   #burstCount = 0;
   #isKeyWanted = false;
-  #keyAskedMs = Number.NEGATIVE_INFINITY;
+  #keyRequestedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(kind: MediaKind, { webrtcCodec }: TargetOptions) {
+  constructor(kind: RtcMediaKind, { webrtcCodec }: TargetOptions) {
     this.#codec = kind === 'video' ? webrtcCodec : null;
   }
 
   /** Returns a packet buffer. Write the payload at offset 0 and then call `publish`. */
-  claim(sequence: number, timestamp: number, hasMarker: boolean): Packet {
+  claim(sequence: number, timestamp: number, hasMarker: boolean): FeedPacket {
     const slot = this.#codec === null ? 0 : sequence % PACKETS_KEPT;
     this.#kept[slot] ??= { sequence, timestamp, hasMarker, isEntry: false, bytes: Buffer.alloc(PAYLOAD_BYTES_MAX), start: 0, end: 0 };
     const packet = this.#kept[slot];
@@ -57,19 +57,19 @@ export class Feed {
     return packet;
   }
 
-  publish(packet: Packet, end: number, atMs: number): void {
-    packet.isEntry = this.#codec === null || PICTURE_FORMATS[this.#codec].keyHeight(packet.bytes, 0, end) >= 0;
+  publish(packet: FeedPacket, end: number, atMs: number): void {
+    packet.isEntry = this.#codec === null || VIDEO_PAYLOAD_FORMATS[this.#codec].keyHeight(packet.bytes, 0, end) >= 0;
     if (packet.isEntry) this.#isKeyWanted = false;
     packet.start = this.#codec === 'VP8' ? Math.min(end, dropVp8Numbers(packet.bytes)) : 0;
     packet.end = end;
     this.#burst[this.#burstCount++] = packet;
     if (this.#codec !== null && !packet.hasMarker && this.#burstCount < BURST_PACKETS) return;
-    for (const follower of this.followers)
-      for (let index = 0; index < this.#burstCount; index++) follower.pass(this.#burst[index] as Packet, atMs);
+    for (const subscriber of this.subscribers)
+      for (let index = 0; index < this.#burstCount; index++) subscriber.pass(this.#burst[index] as FeedPacket, atMs);
     this.#burstCount = 0;
   }
 
-  find(sequence: number): Packet | undefined {
+  find(sequence: number): FeedPacket | undefined {
     const packet = this.#kept[sequence % PACKETS_KEPT];
     return packet?.sequence === sequence ? packet : undefined;
   }
@@ -79,9 +79,9 @@ export class Feed {
   }
 
   /** Returns true if a key frame should be requested or generated now. */
-  takeKeyWish(nowMs: number): boolean {
-    if (!this.#isKeyWanted || nowMs - this.#keyAskedMs < KEY_GAP_MS_MIN) return false;
-    this.#keyAskedMs = nowMs;
+  takeKeyFrameRequest(nowMs: number): boolean {
+    if (!this.#isKeyWanted || nowMs - this.#keyRequestedMs < KEY_GAP_MS_MIN) return false;
+    this.#keyRequestedMs = nowMs;
     return true;
   }
 }

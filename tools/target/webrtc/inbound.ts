@@ -3,35 +3,35 @@
 // accumulates the audio level.
 
 import { RtcpSession } from '../../../node/media/rtcp-session.ts';
-import { Gaps, NOT_NEW } from '../../../node/webrtc/gaps.ts';
-import type { RtcpOut } from '../../../node/webrtc/rtcp-out.ts';
+import { NackTracker, NOT_NEW } from '../../../node/webrtc/gaps.ts';
+import type { RtcpSender } from '../../../node/webrtc/rtcp-out.ts';
 import { read16, read32 } from '../../../node/wire/big-endian.ts';
 import type { ReportBlock, SenderReport } from '../../../node/wire/rtcp.ts';
 import { writeNacks, writePli } from '../../../node/wire/rtcp-feedback.ts';
 import { extensionAt, extensionText } from '../../../node/wire/rtp-extensions.ts';
 import { createReception, recordPacket } from '../calls/reception.ts';
-import type { Service } from '../service.ts';
-import { Feed, PAYLOAD_BYTES_MAX, TICKS_PER_MS } from './feed.ts';
-import type { Line } from './lines.ts';
+import type { TargetService } from '../service.ts';
+import { MediaFeed, PAYLOAD_BYTES_MAX, TICKS_PER_MS } from './feed.ts';
+import type { MediaLine } from './lines.ts';
 
-const ASK_AGAIN_MS = 80;
+const NACK_INTERVAL_MS = 80;
 const REPAIR_MS = 1_000;
 /** Speech threshold in -dBov (RFC 6464). Quieter audio does not count as speech. */
 const SPEECH_LEVEL = 60;
 
-export class Inbound {
-  readonly feed: Feed;
-  readonly line: Line;
-  readonly #service: Service;
-  readonly #gaps = new Gaps();
+export class InboundStream {
+  readonly feed: MediaFeed;
+  readonly line: MediaLine;
+  readonly #service: TargetService;
+  readonly #gaps = new NackTracker();
   readonly #reception = createReception();
   readonly #reports = new RtcpSession();
   /** Learned from the first packets. */
   readonly #ssrcs: Record<'rid' | 'repairedRid', number | null> = { rid: null, repairedRid: null };
   #loudness = 0;
 
-  constructor(line: Line, service: Service) {
-    this.feed = new Feed(line.kind, service.options);
+  constructor(line: MediaLine, service: TargetService) {
+    this.feed = new MediaFeed(line.kind, service.options);
     this.line = line;
     this.#service = service;
   }
@@ -45,7 +45,7 @@ export class Inbound {
     const payloadAt = isRepair ? from + 2 : from;
     if (!this.#follows(bytes, start, from, isRepair ? 'repairedRid' : 'rid') || payloadAt > to || to - payloadAt > PAYLOAD_BYTES_MAX)
       return;
-    const sequence = this.#gaps.take(read16(bytes, isRepair ? from : start + 2), isRepair, atMs);
+    const sequence = this.#gaps.receive(read16(bytes, isRepair ? from : start + 2), isRepair, atMs);
     if (sequence === NOT_NEW) return;
     const timestamp = read32(bytes, start + 4);
     if (!isRepair) recordPacket(this.#reception, read32(bytes, start + 8), sequence, timestamp, atMs * TICKS_PER_MS[kind]);
@@ -72,21 +72,21 @@ export class Inbound {
     return loudness;
   }
 
-  ask(rtcp: RtcpOut, nowMs: number): void {
+  sendFeedback(rtcp: RtcpSender, nowMs: number): void {
     if (this.#ssrcs.rid === null) return;
     const { nacks, keyRequests } = this.#service.counters.webrtc;
     const between = { from: rtcp.ssrc, about: this.#ssrcs.rid };
     this.#gaps.giveUp(nowMs - REPAIR_MS);
-    const missing = this.line.codecs[0].feedback.includes('nack') ? this.#gaps.ask(nowMs, ASK_AGAIN_MS) : [];
+    const missing = this.line.codecs[0].feedback.includes('nack') ? this.#gaps.dueNacks(nowMs, NACK_INTERVAL_MS) : [];
     nacks.out += missing.length;
     if (missing.length > 0) rtcp.send(writeNacks(rtcp.out, rtcp.begin(), between, missing));
-    if (!this.feed.takeKeyWish(nowMs)) return;
+    if (!this.feed.takeKeyFrameRequest(nowMs)) return;
     keyRequests.out += 1;
     rtcp.send(writePli(rtcp.out, rtcp.begin(), between));
   }
 
   takeSenderReport(report: SenderReport, atMs: number): void {
-    if ((report.ssrc | 0) === this.#ssrcs.rid) this.#reports.takeSenderReport(report, atMs);
+    if ((report.ssrc | 0) === this.#ssrcs.rid) this.#reports.onSenderReport(report, atMs);
   }
 
   report(nowMs: number): ReportBlock | null {

@@ -2,34 +2,34 @@
 // or the target's single video codec, so that any published stream can be forwarded to any client. Outgoing streams
 // have no header extensions.
 
-import { isMedia, RIDS } from '../../../node/webrtc/negotiation.ts';
-import type { MediaKind } from '../../../node/webrtc/types.ts';
-import { PICTURE_FORMATS } from '../../../node/wire/pictures/formats.ts';
-import type { VideoCodec } from '../../../node/wire/pictures/types.ts';
+import { isRtcMediaKind, RIDS } from '../../../node/webrtc/negotiation.ts';
+import type { RtcMediaKind } from '../../../node/webrtc/types.ts';
+import { VIDEO_PAYLOAD_FORMATS } from '../../../node/wire/pictures/formats.ts';
+import type { RtcVideoCodec } from '../../../node/wire/pictures/types.ts';
 import { NO_EXTENSIONS } from '../../../node/wire/rtp-extensions.ts';
 import type { RtcCodec, RtcSection } from '../../../node/wire/sdp-webrtc.ts';
 
-export interface Line extends RtcSection {
-  readonly kind: MediaKind;
+export interface MediaLine extends RtcSection {
+  readonly kind: RtcMediaKind;
   readonly codecs: readonly [RtcCodec];
 }
 
 /** From the server's point of view. */
-export type Direction = 'in' | 'out';
+export type MediaLineDirection = 'in' | 'out';
 
 const EXTENSION_IDS = {
   audio: { ...NO_EXTENSIONS, level: 1, transport: 3, mid: 4 },
   video: { ...NO_EXTENSIONS, transport: 3, mid: 4, rid: 10, repairedRid: 11 },
 };
 
-function codecOf(kind: MediaKind, direction: Direction, name: VideoCodec): RtcCodec {
+function codecOf(kind: RtcMediaKind, direction: MediaLineDirection, name: RtcVideoCodec): RtcCodec {
   const feedback = [...(direction === 'in' ? ['transport-cc'] : []), ...(kind === 'video' ? ['nack', 'nack pli', 'ccm fir'] : [])];
   if (kind === 'audio') return { payloadType: 111, name: 'opus', clockRateHz: 48_000, channels: 2, feedback, repairType: null };
-  const { fmtp } = PICTURE_FORMATS[name];
+  const { fmtp } = VIDEO_PAYLOAD_FORMATS[name];
   return { payloadType: 96, name, clockRateHz: 90_000, feedback, repairType: 97, ...(fmtp !== undefined && { fmtp }) };
 }
 
-export function offerLine(kind: MediaKind, mid: string, direction: Direction, video: VideoCodec): Line {
+export function offerLine(kind: RtcMediaKind, mid: string, direction: MediaLineDirection, video: RtcVideoCodec): MediaLine {
   const receives = direction === 'in';
   return {
     kind,
@@ -49,19 +49,19 @@ export function offerLine(kind: MediaKind, mid: string, direction: Direction, vi
 }
 
 /** Negotiates a client's m-line. Returns null if there is no common codec or direction. */
-export function agreedLine(theirs: RtcSection, direction: Direction, video: VideoCodec): Line | null {
-  if (!isMedia(theirs.kind) || !(direction === 'in' ? theirs.sends : theirs.receives)) return null;
-  const line = offerLine(theirs.kind, theirs.mid, direction, video);
+export function negotiateLine(remote: RtcSection, direction: MediaLineDirection, video: RtcVideoCodec): MediaLine | null {
+  if (!isRtcMediaKind(remote.kind) || !(direction === 'in' ? remote.sends : remote.receives)) return null;
+  const line = offerLine(remote.kind, remote.mid, direction, video);
   const [own] = line.codecs;
-  const codec = theirs.codecs.find(
+  const codec = remote.codecs.find(
     ({ name, fmtp }) => name.toLowerCase() === own.name.toLowerCase() && !fmtp?.includes('packetization-mode=0'),
   );
   if (codec === undefined) return null;
   return {
     ...line,
-    protocol: theirs.protocol,
+    protocol: remote.protocol,
     codecs: [{ ...codec, feedback: own.feedback.filter((each) => codec.feedback.includes(each)) }],
-    extensions: line.receives ? { ...theirs.extensions, sendTime: 0, dependencies: 0 } : NO_EXTENSIONS,
-    simulcast: line.receives && theirs.simulcast !== null ? { direction: 'recv', rids: theirs.simulcast.rids } : null,
+    extensions: line.receives ? { ...remote.extensions, sendTime: 0, dependencies: 0 } : NO_EXTENSIONS,
+    simulcast: line.receives && remote.simulcast !== null ? { direction: 'recv', rids: remote.simulcast.rids } : null,
   };
 }

@@ -5,16 +5,16 @@
 
 import type { WebSocket } from 'ws';
 import { parseJson } from '../../../node/base/json-path.ts';
-import type { Link, Links } from '../../../node/webrtc/link/types.ts';
-import { MEDIA_KINDS } from '../../../node/webrtc/negotiation.ts';
-import type { MediaKind } from '../../../node/webrtc/types.ts';
+import type { WebrtcLink, WebrtcLinks } from '../../../node/webrtc/link/types.ts';
+import { RTC_MEDIA_KINDS } from '../../../node/webrtc/negotiation.ts';
+import type { RtcMediaKind } from '../../../node/webrtc/types.ts';
 import { type RtcDescription, readRtcDescription } from '../../../node/wire/sdp-webrtc.ts';
-import type { Service } from '../service.ts';
-import { Connection, type ConnectionOwner, TIMEOUT_MS } from './connection.ts';
-import { agreedLine, type Line, offerLine } from './lines.ts';
-import type { Outbound } from './outbound.ts';
+import type { TargetService } from '../service.ts';
+import { NEGOTIATION_TIMEOUT_MS, type PeerConnectionOwner, ServerPeerConnection } from './connection.ts';
+import { type MediaLine, negotiateLine, offerLine } from './lines.ts';
+import type { OutboundStream } from './outbound.ts';
 
-export interface Visitor {
+export interface SfuClient {
   readonly socket: WebSocket;
   readonly address: string;
   readonly name: string;
@@ -24,58 +24,58 @@ export interface Visitor {
 
 export interface MemberRoom {
   /** Members whose media is available, in order of arrival. */
-  readonly publishers: ReadonlySet<Member>;
-  entered(member: Member): void;
-  left(member: Member): void;
+  readonly publishers: ReadonlySet<SfuMember>;
+  entered(member: SfuMember): void;
+  left(member: SfuMember): void;
 }
 
-interface Seat {
-  readonly publisher: Member;
-  readonly streams: readonly Outbound[];
+interface SubscriptionSlot {
+  readonly publisher: SfuMember;
+  readonly streams: readonly OutboundStream[];
 }
 
 const CLOSE_CODES: Readonly<Record<string, number>> = { left: 1000, stopped: 1001 };
 
-export function refuse(socket: WebSocket, reason: string): void {
+export function rejectSocket(socket: WebSocket, reason: string): void {
   socket.send(JSON.stringify({ type: 'error', reason }));
   socket.close(1008);
 }
 
-export class Member implements ConnectionOwner {
+export class SfuMember implements PeerConnectionOwner {
   readonly name: string;
-  readonly connection: Connection;
-  readonly #service: Service;
-  readonly #visitor: Visitor;
+  readonly connection: ServerPeerConnection;
+  readonly #service: TargetService;
+  readonly #client: SfuClient;
   readonly #room: MemberRoom;
-  readonly #seats: (Seat | null)[] = [];
-  #link: Link | null = null;
+  readonly #slots: (SubscriptionSlot | null)[] = [];
+  #link: WebrtcLink | null = null;
   #answer: RtcDescription | null = null;
   /** Set while an offer is awaiting its answer. */
   #stopWaiting: (() => void) | null = null;
 
-  constructor(service: Service, links: Links, room: MemberRoom, visitor: Visitor) {
-    this.name = visitor.name;
-    this.connection = new Connection(service, links, this);
+  constructor(service: TargetService, links: WebrtcLinks, room: MemberRoom, client: SfuClient) {
+    this.name = client.name;
+    this.connection = new ServerPeerConnection(service, links, this);
     this.#service = service;
-    this.#visitor = visitor;
+    this.#client = client;
     this.#room = room;
   }
 
   async open(): Promise<void> {
-    const { socket, address } = this.#visitor;
+    const { socket, address } = this.#client;
     socket.on('close', () => this.connection.close('left'));
     socket.on('message', (data) => {
-      const complaint = this.#takeAnswer(String(data));
-      if (complaint === null) return;
-      refuse(socket, complaint);
+      const error = this.#takeAnswer(String(data));
+      if (error === null) return;
+      rejectSocket(socket, error);
       this.connection.close('refused');
     });
     this.#link = await this.connection.open(address, null);
     this.update();
   }
 
-  tell(message: object): void {
-    const { socket } = this.#visitor;
+  notify(message: object): void {
+    const { socket } = this.#client;
     if (socket.bufferedAmount > this.#service.options.bufferedBytesMax) socket.terminate();
     else socket.send(JSON.stringify(message));
   }
@@ -83,15 +83,15 @@ export class Member implements ConnectionOwner {
   /** Forwards the negotiated streams, and sends a new offer if the slots have changed. */
   update(): void {
     if (this.#link === null || this.#stopWaiting !== null) return;
-    if (this.connection.isSecured) this.#play();
-    if (!this.#maybeReseat() && this.#answer !== null) return;
+    if (this.connection.isSecured) this.#forwardStreams();
+    if (!this.#reassignSlots() && this.#answer !== null) return;
     const { options, clock } = this.#service;
-    const own = MEDIA_KINDS.map((kind) => offerLine(kind, kind, 'in', options.webrtcCodec));
-    const seats = this.#seats.flatMap((seat, index) =>
-      MEDIA_KINDS.map((kind) => seat?.streams.find(({ line }) => line.kind === kind)?.line ?? this.#seatLine(index, kind, null)),
+    const own = RTC_MEDIA_KINDS.map((kind) => offerLine(kind, kind, 'in', options.webrtcCodec));
+    const slots = this.#slots.flatMap((slot, index) =>
+      RTC_MEDIA_KINDS.map((kind) => slot?.streams.find(({ line }) => line.kind === kind)?.line ?? this.#slotLine(index, kind, null)),
     );
-    this.#stopWaiting = clock.after(TIMEOUT_MS, () => this.connection.close('no-answer'));
-    this.tell({ type: 'offer', sdp: this.connection.describe({ ...this.#link.local, setup: 'actpass' }, [...own, ...seats]) });
+    this.#stopWaiting = clock.after(NEGOTIATION_TIMEOUT_MS, () => this.connection.close('no-answer'));
+    this.notify({ type: 'offer', sdp: this.connection.describe({ ...this.#link.local, setup: 'actpass' }, [...own, ...slots]) });
   }
 
   secured(): void {
@@ -102,40 +102,40 @@ export class Member implements ConnectionOwner {
     this.#stopWaiting?.();
     this.#stopWaiting = null;
     this.#link = null;
-    this.#visitor.socket.close(CLOSE_CODES[why] ?? 1008, why);
+    this.#client.socket.close(CLOSE_CODES[why] ?? 1008, why);
     this.#room.left(this);
   }
 
-  #seatLine(index: number, kind: MediaKind, stream: string | null): Line {
+  #slotLine(index: number, kind: RtcMediaKind, stream: string | null): MediaLine {
     return { ...offerLine(kind, `${kind}${index}`, 'out', this.#service.options.webrtcCodec), sends: stream !== null, stream };
   }
 
-  #maybeReseat(): boolean {
+  #reassignSlots(): boolean {
     const { publishers } = this.#room;
-    const waiting = [...publishers].filter((each) => each !== this && !this.#seats.some((seat) => seat?.publisher === each));
+    const waiting = [...publishers].filter((each) => each !== this && !this.#slots.some((slot) => slot?.publisher === each));
     let hasChanged = false;
-    for (let index = 0; index < this.#visitor.others; index++) {
-      const seat = this.#seats[index];
-      if (seat ? publishers.has(seat.publisher) : waiting.length === 0) continue;
-      for (const stream of seat?.streams ?? []) this.connection.stopSending(stream);
+    for (let index = 0; index < this.#client.others; index++) {
+      const slot = this.#slots[index];
+      if (slot ? publishers.has(slot.publisher) : waiting.length === 0) continue;
+      for (const stream of slot?.streams ?? []) this.connection.stopSending(stream);
       const publisher = waiting.shift();
-      this.#seats[index] = publisher === undefined ? null : this.#seat(index, publisher);
+      this.#slots[index] = publisher === undefined ? null : this.#fillSlot(index, publisher);
       hasChanged = true;
     }
     return hasChanged;
   }
 
-  #seat(index: number, publisher: Member): Seat {
+  #fillSlot(index: number, publisher: SfuMember): SubscriptionSlot {
     const token = publisher.name.replace(/[^\w-]/g, '-').slice(-58);
     return {
       publisher,
-      streams: publisher.connection.inbound.map(({ line }) => this.connection.send(this.#seatLine(index, line.kind, token))),
+      streams: publisher.connection.inbound.map(({ line }) => this.connection.send(this.#slotLine(index, line.kind, token))),
     };
   }
 
-  #play(): void {
+  #forwardStreams(): void {
     const taken = new Set(this.#answer?.sections.filter(({ receives }) => receives).map(({ mid }) => mid));
-    for (const { publisher, streams } of this.#seats.filter((seat) => seat !== null))
+    for (const { publisher, streams } of this.#slots.filter((slot) => slot !== null))
       for (const stream of streams) stream.follow(taken.has(stream.line.mid) ? publisher.connection.feeds[stream.line.kind] : undefined);
   }
 
@@ -148,7 +148,7 @@ export class Member implements ConnectionOwner {
     if ('cause' in answer) return `invalid answer: ${answer.detail}`;
     if (this.#answer === null) {
       for (const section of answer.sections) {
-        const line = agreedLine(section, 'in', this.#service.options.webrtcCodec);
+        const line = negotiateLine(section, 'in', this.#service.options.webrtcCodec);
         if (line !== null && !(line.kind in this.connection.feeds)) this.connection.receive(line);
       }
       this.connection.setRemote(answer);

@@ -5,20 +5,20 @@
 import { senderReport } from '../../../node/media/rtcp-session.ts';
 import { unwrap16, write16, write32 } from '../../../node/wire/big-endian.ts';
 import type { SenderReport } from '../../../node/wire/rtcp.ts';
-import { type Feed, type Follower, PACKETS_KEPT, type Packet, TICKS_PER_MS } from './feed.ts';
-import type { Line } from './lines.ts';
+import { type FeedPacket, type FeedSubscriber, type MediaFeed, PACKETS_KEPT, TICKS_PER_MS } from './feed.ts';
+import type { MediaLine } from './lines.ts';
 
-export interface WayOut {
+export interface RtpOutput {
   readonly out: Uint8Array;
   sendRtp(length: number): void;
 }
 
-export class Outbound implements Follower {
+export class OutboundStream implements FeedSubscriber {
   /** Retransmissions use the next SSRC. */
   readonly ssrc: number;
-  readonly line: Line;
-  readonly #way: WayOut;
-  #feed: Feed | undefined;
+  readonly line: MediaLine;
+  readonly #output: RtpOutput;
+  #feed: MediaFeed | undefined;
   /** The feed's sequence number at which forwarding started, or null before that. */
   #entry: number | null = null;
   #sequenceOffset = 0;
@@ -33,18 +33,18 @@ export class Outbound implements Follower {
   #packets = 0;
   #octets = 0;
 
-  constructor(line: Line, ssrc: number, way: WayOut) {
+  constructor(line: MediaLine, ssrc: number, output: RtpOutput) {
     this.ssrc = ssrc;
     this.line = { ...line, source: { ssrc, repairSsrc: line.codecs[0].repairType === null ? null : ssrc + 1 } };
-    this.#way = way;
+    this.#output = output;
   }
 
-  follow(feed: Feed | undefined): void {
+  follow(feed: MediaFeed | undefined): void {
     if (feed === this.#feed) return;
-    this.#feed?.followers.delete(this);
+    this.#feed?.subscribers.delete(this);
     this.#feed = feed;
     this.#entry = null;
-    feed?.followers.add(this);
+    feed?.subscribers.add(this);
     feed?.wantKeyFrame();
   }
 
@@ -52,7 +52,7 @@ export class Outbound implements Follower {
     this.#feed?.wantKeyFrame();
   }
 
-  pass(packet: Packet, atMs: number): void {
+  pass(packet: FeedPacket, atMs: number): void {
     if (this.#entry === null || packet.sequence + this.#sequenceOffset > this.#sequence + PACKETS_KEPT) {
       if (!packet.isEntry) return this.wantKeyFrame();
       this.#entry = packet.sequence;
@@ -88,8 +88,8 @@ export class Outbound implements Follower {
   }
 
   /** With a `repairType`, sends the packet as an RTX retransmission (RFC 4588). */
-  #send(packet: Packet, repairType: number | null): void {
-    const { out } = this.#way;
+  #send(packet: FeedPacket, repairType: number | null): void {
+    const { out } = this.#output;
     const isRepair = repairType !== null;
     const sequence = packet.sequence + this.#sequenceOffset;
     out[0] = 0x80;
@@ -98,6 +98,6 @@ export class Outbound implements Follower {
     at = write32(out, at, packet.timestamp + this.#timestampOffset);
     at = write32(out, at, isRepair ? this.ssrc + 1 : this.ssrc);
     if (isRepair) at = write16(out, at, sequence);
-    this.#way.sendRtp(at + packet.bytes.copy(out, at, packet.start, packet.end));
+    this.#output.sendRtp(at + packet.bytes.copy(out, at, packet.start, packet.end));
   }
 }

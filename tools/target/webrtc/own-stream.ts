@@ -4,33 +4,33 @@
 import type { Clock } from '../../../node/base/clock.ts';
 import { SKIP_MS } from '../../../node/media/pacer.ts';
 import { OPUS_TONE, writeOpus } from '../../../node/wire/opus.ts';
-import { PICTURE_FORMATS } from '../../../node/wire/pictures/formats.ts';
-import type { PictureFormat } from '../../../node/wire/pictures/types.ts';
+import { VIDEO_PAYLOAD_FORMATS } from '../../../node/wire/pictures/formats.ts';
+import type { VideoPayloadFormat } from '../../../node/wire/pictures/types.ts';
 import type { TargetOptions } from '../options.ts';
-import { Feed, type Feeds, TICKS_PER_MS } from './feed.ts';
+import { MediaFeed, type MediaFeeds, TICKS_PER_MS } from './feed.ts';
 
 /** Every step sends an audio packet, and every second step a video frame. */
 const STEP_MS = 20;
-const SOUND_BYTES = 80;
-const PICTURE_BYTES = 2_000;
+const AUDIO_BYTES = 80;
+const FRAME_BYTES = 2_000;
 
-export class OwnStream {
+export class TestStream {
   readonly #clock: Clock;
-  readonly #feeds: Required<Feeds>;
-  readonly #format: PictureFormat;
-  readonly #picture = { height: 360 as const, bytes: PICTURE_BYTES, number: 0, sinceKey: 0, isLayered: false, baseNumber: 0 };
+  readonly #feeds: Required<MediaFeeds>;
+  readonly #format: VideoPayloadFormat;
+  readonly #frame = { height: 360 as const, bytes: FRAME_BYTES, number: 0, sinceKey: 0, isLayered: false, baseNumber: 0 };
   #steps = 0;
   #videoSequence = 0;
   #isPlaying = false;
 
   constructor(clock: Clock, options: TargetOptions) {
     this.#clock = clock;
-    this.#feeds = { audio: new Feed('audio', options), video: new Feed('video', options) };
-    this.#format = PICTURE_FORMATS[options.webrtcCodec];
+    this.#feeds = { audio: new MediaFeed('audio', options), video: new MediaFeed('video', options) };
+    this.#format = VIDEO_PAYLOAD_FORMATS[options.webrtcCodec];
   }
 
   /** Starts the stream and returns its feeds. The caller must subscribe to them immediately. */
-  wake(): Feeds {
+  wake(): MediaFeeds {
     if (!this.#isPlaying) this.#stepAt(this.#clock.nowMs());
     this.#isPlaying = true;
     return this.#feeds;
@@ -39,25 +39,25 @@ export class OwnStream {
   #stepAt(dueMs: number): void {
     this.#clock.at(dueMs, () => {
       const { audio, video } = this.#feeds;
-      this.#isPlaying = audio.followers.size + video.followers.size > 0;
+      this.#isPlaying = audio.subscribers.size + video.subscribers.size > 0;
       if (!this.#isPlaying) return;
       const packet = audio.claim(this.#steps, Math.round(dueMs) * TICKS_PER_MS.audio, false);
-      audio.publish(packet, writeOpus(OPUS_TONE, SOUND_BYTES, packet.bytes, 0), dueMs);
-      if (this.#steps++ % 2 === 0) this.#show(dueMs);
+      audio.publish(packet, writeOpus(OPUS_TONE, AUDIO_BYTES, packet.bytes, 0), dueMs);
+      if (this.#steps++ % 2 === 0) this.#sendFrame(dueMs);
       const nowMs = this.#clock.nowMs();
       this.#stepAt(nowMs - dueMs > SKIP_MS ? nowMs : dueMs + STEP_MS);
     });
   }
 
-  #show(dueMs: number): void {
+  #sendFrame(dueMs: number): void {
     const { video } = this.#feeds;
-    const picture = this.#picture;
-    picture.baseNumber = ++picture.number;
-    picture.sinceKey = video.takeKeyWish(dueMs) ? 0 : picture.sinceKey + 1;
-    const count = this.#format.packetCount(picture);
+    const frame = this.#frame;
+    frame.baseNumber = ++frame.number;
+    frame.sinceKey = video.takeKeyFrameRequest(dueMs) ? 0 : frame.sinceKey + 1;
+    const count = this.#format.packetCount(frame);
     for (let index = 0; index < count; index++) {
       const packet = video.claim(this.#videoSequence++, Math.round(dueMs) * TICKS_PER_MS.video, index === count - 1);
-      video.publish(packet, this.#format.write(picture, index, packet.bytes, 0), dueMs);
+      video.publish(packet, this.#format.write(frame, index, packet.bytes, 0), dueMs);
     }
   }
 }

@@ -1,36 +1,36 @@
 // An SFU room: its members, its publishers, and the active speaker, which is determined from the audio levels in RTP
 // packets (RFC 6464). member.ts decides which streams each member receives.
 
-import type { Clock } from '../clock.ts';
-import type { Member, MemberRoom } from './member.ts';
+import type { TargetClock } from '../clock.ts';
+import type { MemberRoom, SfuMember } from './member.ts';
 
-const LISTEN_MS = 300;
+const SPEAKER_INTERVAL_MS = 300;
 /**
  * Hysteresis: another member must be this many times louder to become the speaker, so that the speaker does not flip
  * when all talk at once.
  */
 const SPEAKER_WEIGHT = 1.5;
 
-export class Room implements MemberRoom {
-  readonly members = new Set<Member>();
-  readonly publishers = new Set<Member>();
+export class SfuRoom implements MemberRoom {
+  readonly members = new Set<SfuMember>();
+  readonly publishers = new Set<SfuMember>();
   readonly #onEmpty: () => void;
   readonly #stopListening: () => void;
-  #speaker: Member | null = null;
+  #speaker: SfuMember | null = null;
 
-  constructor(clock: Clock, onEmpty: () => void) {
+  constructor(clock: TargetClock, onEmpty: () => void) {
     this.#onEmpty = onEmpty;
-    this.#stopListening = clock.every(LISTEN_MS, () => this.#listen());
+    this.#stopListening = clock.every(SPEAKER_INTERVAL_MS, () => this.#detectSpeaker());
   }
 
-  entered(member: Member): void {
+  entered(member: SfuMember): void {
     const isPublisher = member.connection.inbound.length > 0;
     if (isPublisher) this.publishers.add(member);
     this.#update(isPublisher ? this.members : [member]);
-    if (this.#speaker !== null) member.tell({ type: 'speaker', name: this.#speaker.name });
+    if (this.#speaker !== null) member.notify({ type: 'speaker', name: this.#speaker.name });
   }
 
-  left(member: Member): void {
+  left(member: SfuMember): void {
     this.members.delete(member);
     if (this.#speaker === member) this.#speaker = null;
     if (this.publishers.delete(member)) this.#update(this.members);
@@ -44,17 +44,17 @@ export class Room implements MemberRoom {
     for (const { connection } of this.members) connection.close('stopped');
   }
 
-  #update(members: Iterable<Member>): void {
+  #update(members: Iterable<SfuMember>): void {
     const names = [...this.publishers].filter(({ connection }) => 'audio' in connection.feeds).map(({ name }) => name);
     for (const member of members) {
-      member.tell({ type: 'talkers', names });
+      member.notify({ type: 'talkers', names });
       member.update();
     }
   }
 
-  #listen(): void {
+  #detectSpeaker(): void {
     const before = this.#speaker;
-    let speaker: Member | null = null;
+    let speaker: SfuMember | null = null;
     let loudest = 0;
     for (const each of this.publishers) {
       const loudness =
@@ -64,6 +64,6 @@ export class Room implements MemberRoom {
       speaker = each;
     }
     this.#speaker = speaker;
-    if (speaker !== null && speaker !== before) for (const member of this.members) member.tell({ type: 'speaker', name: speaker.name });
+    if (speaker !== null && speaker !== before) for (const member of this.members) member.notify({ type: 'speaker', name: speaker.name });
   }
 }

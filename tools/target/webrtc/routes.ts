@@ -2,9 +2,9 @@
 // first use, so a target without WebRTC requests starts no slower and opens no UDP socket for it.
 
 import type { FastifyInstance, FastifyReply } from 'fastify';
-import type { Service } from '../service.ts';
-import type { Webrtc } from './server.ts';
-import type { Outcome, Stages } from './stages.ts';
+import type { TargetService } from '../service.ts';
+import type { WebrtcServer } from './server.ts';
+import type { WhipOutcome, WhipSessions } from './stages.ts';
 
 const SDP = 'application/sdp';
 const FRAGMENT = 'application/trickle-ice-sdpfrag';
@@ -44,12 +44,12 @@ const PAGE = `<!doctype html>
 const STOPPING = { status: 503, error: 'stopping', message: 'the server is stopping' } as const;
 
 /** Resolves to null if the target is stopping. */
-export function webrtcOf(service: Service): Promise<Webrtc | null> {
+export function webrtcOf(service: TargetService): Promise<WebrtcServer | null> {
   service.webrtc ??= import('./server.ts').then(({ startWebrtc }) => startWebrtc(service));
   return service.webrtc;
 }
 
-export async function stopWebrtc(service: Service): Promise<void> {
+export async function stopWebrtc(service: TargetService): Promise<void> {
   const started = service.webrtc;
   service.webrtc = Promise.resolve(null);
   (await started)?.stop();
@@ -60,10 +60,10 @@ interface Route {
   Body: string | undefined;
 }
 
-export async function webrtcRoutes(scope: FastifyInstance, { service }: { service: Service }): Promise<void> {
-  async function answer(reply: FastifyReply, act: (stages: Stages) => Outcome | Promise<Outcome>): Promise<FastifyReply> {
+export async function webrtcRoutes(scope: FastifyInstance, { service }: { service: TargetService }): Promise<void> {
+  async function respond(reply: FastifyReply, act: (stages: WhipSessions) => WhipOutcome | Promise<WhipOutcome>): Promise<FastifyReply> {
     const webrtc = await webrtcOf(service);
-    const outcome = webrtc === null ? STOPPING : await act(webrtc.stages);
+    const outcome = webrtc === null ? STOPPING : await act(webrtc.whipSessions);
     reply.code(outcome.status);
     if ('error' in outcome) return reply.send({ error: outcome.error, message: outcome.message });
     if (outcome.status === 204) return reply.send();
@@ -81,13 +81,13 @@ export async function webrtcRoutes(scope: FastifyInstance, { service }: { servic
   for (const [protocol, direction] of Object.entries(DIRECTIONS)) {
     scope.options(`/${protocol}/:room`, (_request, reply) => reply.header('accept-post', SDP).send());
     scope.post<Route>(`/${protocol}/:room`, ({ params, ip, body = '' }, reply) =>
-      answer(reply, (stages) => stages.begin(params.room, direction, ip, body)),
+      respond(reply, (stages) => stages.begin(params.room, direction, ip, body)),
     );
   }
   scope.options('/webrtc/:id', (_request, reply) => reply.header('accept-patch', FRAGMENT).send());
   scope.patch<Route>('/webrtc/:id', ({ params, headers, body = '' }, reply) =>
-    answer(reply, (stages) => stages.patch(params.id, body, headers['if-match'])),
+    respond(reply, (stages) => stages.patch(params.id, body, headers['if-match'])),
   );
-  scope.delete<Route>('/webrtc/:id', ({ params }, reply) => answer(reply, (stages) => stages.end(params.id)));
+  scope.delete<Route>('/webrtc/:id', ({ params }, reply) => respond(reply, (stages) => stages.end(params.id)));
   scope.get('/watch/:room', (_request, reply) => reply.type('text/html').send(PAGE));
 }

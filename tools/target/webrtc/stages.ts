@@ -2,61 +2,61 @@
 // stream while there is none. A room exists as long as it has a connection. The HTTP layer is in routes.ts.
 
 import { randomUUID } from 'node:crypto';
-import { flawOf } from '../../../node/webrtc/link/parameters.ts';
-import type { Link, LinkParameters, Links } from '../../../node/webrtc/link/types.ts';
+import { checkLinkParameters } from '../../../node/webrtc/link/parameters.ts';
+import type { LinkParameters, WebrtcLink, WebrtcLinks } from '../../../node/webrtc/link/types.ts';
 import { type RtcSection, readRtcDescription } from '../../../node/wire/sdp-webrtc.ts';
-import type { Service } from '../service.ts';
-import { Connection, isFull } from './connection.ts';
-import { agreedLine, type Direction } from './lines.ts';
-import type { OwnStream } from './own-stream.ts';
+import type { TargetService } from '../service.ts';
+import { isFull, ServerPeerConnection } from './connection.ts';
+import { type MediaLineDirection, negotiateLine } from './lines.ts';
+import type { TestStream } from './own-stream.ts';
 
-export type Outcome =
+export type WhipOutcome =
   | { readonly status: 204 }
   | { readonly status: 200 | 201; readonly id: string; readonly entityTag: string; readonly sdp: string }
   | { readonly status: 400 | 404 | 412 | 422 | 503; readonly error: string; readonly message: string };
 
 interface Session {
-  readonly connection: Connection;
-  readonly link: Link;
+  readonly connection: ServerPeerConnection;
+  readonly link: WebrtcLink;
   /** The lines of the SDP answer that identify its BUNDLE group. */
   readonly bundle: readonly string[];
   remote: LinkParameters;
 }
 
 /** The publishers and viewers of a room, in order of arrival. */
-type Stage = Record<Direction, Set<Connection>>;
+type WhipRoom = Record<MediaLineDirection, Set<ServerPeerConnection>>;
 
-const UNKNOWN: Outcome = { status: 404, error: 'unknown_session', message: 'there is no such session, or it has ended' };
-const entityTagOf = ({ local }: Link): string => `"${local.ufrag}"`;
+const UNKNOWN: WhipOutcome = { status: 404, error: 'unknown_session', message: 'there is no such session, or it has ended' };
+const entityTagOf = ({ local }: WebrtcLink): string => `"${local.ufrag}"`;
 
-export class Stages {
-  readonly #service: Service;
-  readonly #links: Links;
-  readonly #own: OwnStream;
-  readonly #stages = new Map<string, Stage>();
+export class WhipSessions {
+  readonly #service: TargetService;
+  readonly #links: WebrtcLinks;
+  readonly #testStream: TestStream;
+  readonly #rooms = new Map<string, WhipRoom>();
   readonly #sessions = new Map<string, Session>();
 
-  constructor(service: Service, links: Links, own: OwnStream) {
+  constructor(service: TargetService, links: WebrtcLinks, own: TestStream) {
     this.#service = service;
     this.#links = links;
-    this.#own = own;
+    this.#testStream = own;
   }
 
   /** Starts a session with the first supported audio and video section of the offer. */
-  async begin(room: string, direction: Direction, client: string, text: string): Promise<Outcome> {
+  async begin(room: string, direction: MediaLineDirection, client: string, text: string): Promise<WhipOutcome> {
     const { webrtcCodec } = this.#service.options;
     const offer = readRtcDescription(text);
     if ('cause' in offer) return { status: 400, error: 'bad_offer', message: offer.detail };
-    const flaw = flawOf(offer.transport);
+    const flaw = checkLinkParameters(offer.transport);
     if (flaw !== null) return { status: 400, error: 'bad_offer', message: flaw.detail };
-    const lines = offer.sections.map((section) => agreedLine(section, direction, webrtcCodec));
+    const lines = offer.sections.map((section) => negotiateLine(section, direction, webrtcCodec));
     if (lines.every((line) => line === null)) {
       const message = `the offer ${direction === 'in' ? 'sends' : 'receives'} neither Opus nor ${webrtcCodec} (--webrtc-codec)`;
       return { status: 422, error: 'no_media', message };
     }
     if (isFull(this.#service)) return { status: 503, error: 'too_many_connections', message: 'the limit of peer connections is reached' };
     const id = randomUUID();
-    const connection: Connection = new Connection(this.#service, this.#links, {
+    const connection: ServerPeerConnection = new ServerPeerConnection(this.#service, this.#links, {
       secured: () => this.#enter(room, direction, connection),
       closed: () => {
         this.#sessions.delete(id);
@@ -78,7 +78,7 @@ export class Stages {
   }
 
   /** Handles an SDP fragment (RFC 8840). Candidates are ignored, and new credentials restart ICE. */
-  patch(id: string, fragment: string, ifMatch = '*'): Outcome {
+  patch(id: string, fragment: string, ifMatch = '*'): WhipOutcome {
     const session = this.#sessions.get(id);
     if (session === undefined) return UNKNOWN;
     const { connection, link, bundle } = session;
@@ -87,7 +87,7 @@ export class Stages {
     const ufrag = /^a=ice-ufrag:(.*)/m.exec(fragment)?.[1];
     if (ufrag === undefined || ufrag === session.remote.ufrag) return { status: 204 };
     const remote = { ...session.remote, ufrag, password: /^a=ice-pwd:(.*)/m.exec(fragment)?.[1] ?? '' };
-    const flaw = flawOf(remote);
+    const flaw = checkLinkParameters(remote);
     if (flaw !== null) return { status: 400, error: 'bad_fragment', message: flaw.detail };
     session.remote = remote;
     link.setRemote(remote);
@@ -95,33 +95,33 @@ export class Stages {
     return { status: 200, id, entityTag: entityTagOf(link), sdp: [...bundle, ...attributes.map((each) => `a=${each}`), ''].join('\r\n') };
   }
 
-  end(id: string): Outcome {
+  end(id: string): WhipOutcome {
     const session = this.#sessions.get(id);
     session?.connection.close('left');
     return session === undefined ? UNKNOWN : { status: 204 };
   }
 
   stop(): void {
-    this.#stages.clear();
+    this.#rooms.clear();
     for (const { connection } of this.#sessions.values()) connection.close('stopped');
   }
 
-  #enter(room: string, direction: Direction, connection: Connection): void {
-    const stage = this.#stages.get(room) ?? { in: new Set(), out: new Set() };
-    this.#stages.set(room, stage);
-    stage[direction].add(connection);
-    this.#show(stage, direction === 'in' ? stage.out : [connection]);
+  #enter(room: string, direction: MediaLineDirection, connection: ServerPeerConnection): void {
+    const whipRoom = this.#rooms.get(room) ?? { in: new Set(), out: new Set() };
+    this.#rooms.set(room, whipRoom);
+    whipRoom[direction].add(connection);
+    this.#connectViewers(whipRoom, direction === 'in' ? whipRoom.out : [connection]);
   }
 
-  #leave(room: string, direction: Direction, connection: Connection): void {
-    const stage = this.#stages.get(room);
-    if (!stage?.[direction].delete(connection)) return;
-    if (stage.in.size + stage.out.size === 0) this.#stages.delete(room);
-    else if (direction === 'in') this.#show(stage, stage.out);
+  #leave(room: string, direction: MediaLineDirection, connection: ServerPeerConnection): void {
+    const whipRoom = this.#rooms.get(room);
+    if (!whipRoom?.[direction].delete(connection)) return;
+    if (whipRoom.in.size + whipRoom.out.size === 0) this.#rooms.delete(room);
+    else if (direction === 'in') this.#connectViewers(whipRoom, whipRoom.out);
   }
 
-  #show(stage: Stage, viewers: Iterable<Connection>): void {
-    const feeds = { ...this.#own.wake(), ...[...stage.in].at(-1)?.feeds };
+  #connectViewers(whipRoom: WhipRoom, viewers: Iterable<ServerPeerConnection>): void {
+    const feeds = { ...this.#testStream.wake(), ...[...whipRoom.in].at(-1)?.feeds };
     for (const viewer of viewers) for (const outbound of viewer.outbound.values()) outbound.follow(feeds[outbound.line.kind]);
   }
 }

@@ -2,10 +2,10 @@
 
 import type { TraceEvent } from '../../../base/trace.ts';
 import type { EndpointType, OncePlan } from '../../../endpoints/endpoint.ts';
-import type { EndpointLife } from '../../../plan/plan-types.ts';
+import type { PlannedSession } from '../../../plan/plan-types.ts';
 import type { Series } from '../../../report/stats-types.ts';
 import type { WorkerGroup } from '../../../worker/group.ts';
-import { type LifeScope, type RunningLife, startLife } from '../../../worker/life.ts';
+import { type RunningSession, type SessionScope, startSession } from '../../../worker/life.ts';
 import type { GroupResult, OnceEvent } from './events.ts';
 
 export class GroupRun {
@@ -18,7 +18,7 @@ export class GroupRun {
   readonly #counts = { sent: 0, received: 0, checksPassed: 0, checksFailed: 0, errors: 0 };
   #group: WorkerGroup | null = null;
   /** Null before the start and after the end. */
-  #running: RunningLife | null = null;
+  #running: RunningSession | null = null;
   #isLeaving = false;
   #hasJoined = false;
   #firstFailure: string | null = null;
@@ -50,10 +50,10 @@ export class GroupRun {
     this.#report(event);
   };
 
-  start(scope: LifeScope, life: EndpointLife): void {
+  start(scope: SessionScope, life: PlannedSession): void {
     this.#group = scope.group;
     this.#report({ kind: 'endpoint', state: 'started' });
-    this.#running = startLife({ ...scope, group: this.#observed(scope.group) }, life, scope.timers.nowMs(), () => {
+    this.#running = startSession({ ...scope, group: this.#observed(scope.group) }, life, scope.timers.nowMs(), () => {
       this.#running = null;
       this.#report({ kind: 'endpoint', state: 'ended' });
       this.#settled.resolve();

@@ -2,7 +2,7 @@
 
 import type { Trace } from '../../../base/trace.ts';
 import type { MeetingFacts } from '../../../plan/plan-types.ts';
-import { createMeetingDesk, type MeetingDeskInit } from '../../../worker/meetings.ts';
+import { createMeetingRegistry, type MeetingRegistryInit } from '../../../worker/meetings.ts';
 import type { FromWorker } from '../../../worker/protocol.ts';
 import type { EventLog } from './event-log.ts';
 
@@ -22,7 +22,7 @@ const TEARDOWN = '(teardown)';
 const SUCCESS_STATUS = /^HTTP\/\S+ 2\d\d/;
 const NOT_TORN_DOWN = 'The target accepted the request, so the meeting may exist there; it was not torn down.';
 
-export function createSingleMeeting(init: Omit<MeetingDeskInit, 'send' | 'trace'>, log: EventLog): SingleMeeting {
+export function createSingleMeeting(init: Omit<MeetingRegistryInit, 'send' | 'trace'>, log: EventLog): SingleMeeting {
   let phase = PROVISION;
   const provisioned = Promise.withResolvers<string | null>();
   const tornDown = Promise.withResolvers<boolean>();
@@ -37,7 +37,7 @@ export function createSingleMeeting(init: Omit<MeetingDeskInit, 'send' | 'trace'
     wasAccepted ||= event.kind === 'message' && event.direction === 'received' && SUCCESS_STATUS.test(event.summary);
     log.add(phase, event);
   };
-  const desk = createMeetingDesk({ ...init, send, trace });
+  const desk = createMeetingRegistry({ ...init, send, trace });
   return {
     provision() {
       desk.provision('once', [0]);

@@ -8,14 +8,14 @@ import { assert } from '../../../base/assert.ts';
 import type { ExitName } from '../../../base/errors.ts';
 import type { EndpointType } from '../../../endpoints/endpoint.ts';
 import { dataRowOf, meetingOf } from '../../../plan/plan.ts';
-import type { EndpointLife } from '../../../plan/plan-types.ts';
+import type { PlannedSession } from '../../../plan/plan-types.ts';
 import type { ValidScenario } from '../../../plan/scenario-types.ts';
 import { valuesFor } from '../../../plan/substitute.ts';
 import { createStatistics } from '../../../report/stats.ts';
 import { loadEndpointTypes } from '../../../runtime/registry.ts';
 import { closeParts } from '../../../worker/group.ts';
 import type { ToWorker } from '../../../worker/protocol.ts';
-import { type SetUp, setUp } from '../../../worker/setup.ts';
+import { setUpWorker, type WorkerSetup } from '../../../worker/setup.ts';
 import type { Timers } from '../../../worker/timers.ts';
 import type { EventLog } from './event-log.ts';
 import { GroupRun } from './group-run.ts';
@@ -23,7 +23,7 @@ import type { Masker } from './masking.ts';
 import { createSingleMeeting, type SingleMeeting } from './meeting.ts';
 import { runSchedule } from './schedule.ts';
 
-export interface PlayInit {
+export interface OnceExecutionOptions {
   readonly setup: Extract<ToWorker, { type: 'setup' }>;
   readonly timers: Timers;
   readonly log: EventLog;
@@ -33,7 +33,7 @@ export interface PlayInit {
   readonly interruption: AbortSignal;
 }
 
-export interface Outcome {
+export interface OnceOutcome {
   readonly exit: ExitName;
   readonly text: string;
 }
@@ -43,13 +43,13 @@ const FLUSH_MS = 1000;
 /** A scenario's `gracefulStop` is sized for the full load, and can be minutes. */
 const GRACE_MS = 5000;
 
-export async function playOnce(init: PlayInit): Promise<Outcome> {
+export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutcome> {
   const { setup, timers, log, interruption } = init;
   const runs = new Map<string, GroupRun>();
   const statistics = createStatistics();
   const types = new Map([...(await loadEndpointTypes())].map(([name, type]) => [name, typeForOnce(type, runs, init)]));
   const health = { taint: () => {}, socketDrops: () => {} };
-  const ready = await setUp(setup, { types, statistics, clock: timers, wallNowMs, health, onGeneratorFault: () => {} });
+  const ready = await setUpWorker(setup, { types, statistics, clock: timers, wallNowMs, health, onGeneratorFault: () => {} });
   if (!ready.ok) return { exit: 'setupFailed', text: `Setup failed: ${ready.problems.map(({ message }) => message).join('; ')}` };
   const { scenario, groups, admitTarget } = ready.value;
   const parts = groups.flatMap((group) => group.parts);
@@ -90,7 +90,7 @@ export async function playOnce(init: PlayInit): Promise<Outcome> {
 }
 
 /** Gives each group of this type its options for a single pass and its trace function, and adds it to `runs`. */
-function typeForOnce(type: EndpointType, runs: Map<string, GroupRun>, { log, stayMs }: PlayInit): EndpointType {
+function typeForOnce(type: EndpointType, runs: Map<string, GroupRun>, { log, stayMs }: OnceExecutionOptions): EndpointType {
   return {
     ...type,
     prepare(context) {
@@ -104,7 +104,12 @@ function typeForOnce(type: EndpointType, runs: Map<string, GroupRun>, { log, sta
   };
 }
 
-function runEndpoints(runs: readonly GroupRun[], { scenario, groups }: SetUp, meeting: SingleMeeting, init: PlayInit): Promise<void> {
+function runEndpoints(
+  runs: readonly GroupRun[],
+  { scenario, groups }: WorkerSetup,
+  meeting: SingleMeeting,
+  init: OnceExecutionOptions,
+): Promise<void> {
   const { timers, masker, stayMs, limitMs, interruption } = init;
   const runStartMs = timers.nowMs();
   const start = (run: GroupRun): void => {
@@ -112,24 +117,24 @@ function runEndpoints(runs: readonly GroupRun[], { scenario, groups }: SetUp, me
     const group = groups[groupIndex];
     assert(group !== undefined, 'every run belongs to a prepared group');
     // The schedule ends every endpoint before this planned stop.
-    const life = firstLife(scenario, groupIndex, limitMs + 2 * GRACE_MS);
-    const values = valuesFor(life, scenario, life.meetingIndex < 0 ? null : meeting.facts());
+    const session = firstSession(scenario, groupIndex, limitMs + 2 * GRACE_MS);
+    const values = valuesFor(session, scenario, session.meetingIndex < 0 ? null : meeting.facts());
     for (const [name, value] of Object.entries(values)) if (name.startsWith('data.')) masker.learn(name, value);
     const share = { stripe: 0, stripes: 1, endpointsMax: 1 };
-    run.start({ group, timers, share, seed: scenario.seed, runStartMs, impairmentsOf: () => [], valuesOf: () => values }, life);
+    run.start({ group, timers, share, seed: scenario.seed, runStartMs, impairmentsOf: () => [], valuesOf: () => values }, session);
   };
   const interrupted = new Promise<void>((resolve) => interruption.addEventListener('abort', () => resolve()));
   return runSchedule({ clock: timers, runs, start, stayMs, limitMs, graceMs: GRACE_MS, interrupted });
 }
 
 /** The first endpoint of every group is in the first meeting, so the endpoints of different groups meet. */
-function firstLife(scenario: ValidScenario, groupIndex: number, stopMs: number): EndpointLife {
+function firstSession(scenario: ValidScenario, groupIndex: number, stopMs: number): PlannedSession {
   const group = scenario.groups[groupIndex];
   assert(group !== undefined, 'the group is part of the scenario');
   return {
     groupIndex,
     endpointIndex: 0,
-    lifeIndex: 0,
+    sessionIndex: 0,
     meetingIndex: meetingOf(scenario, group, 0),
     dataRow: dataRowOf(group, 0),
     startMs: 0,

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { isAddress } from '../../../../scenarios/quick.ts';
 import { createStyle } from '../../../../tools/scoreboard/style.ts';
 import { monotonicNowMs } from '../../../adapters/clock.ts';
-import { isColorForbidden } from '../../../adapters/environment.ts';
+import { isColorDisabled } from '../../../adapters/environment.ts';
 import { isTty, out } from '../../../adapters/terminal.ts';
 import { EXIT } from '../../../base/errors.ts';
 import { targetsOf } from '../../../plan/allowed-targets.ts';
@@ -25,7 +25,7 @@ import type { PrintedEvent } from './events.ts';
 import type { OnceFlags } from './flags.ts';
 import { createMasker, NO_MASKING } from './masking.ts';
 import { PROVISION } from './meeting.ts';
-import { type Outcome, playOnce } from './play.ts';
+import { executeOnce, type OnceOutcome } from './play.ts';
 import { createRenderer } from './render.ts';
 
 /** Time that an endpoint without a natural end stays, unless --for is given. */
@@ -63,9 +63,9 @@ export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras:
     const setup = { type: 'setup', scenarioText, scenarioFile, scenarioFolder, variables, targets, workFolder, workerIndex: 0 } as const;
     const stayMs = flags.for ?? STAY_MS_DEFAULT;
     const limitMs = flags.maxWall ?? stayMs + LIMIT_MS_DEFAULT;
-    const played = await Promise.race([playOnce({ setup, timers, log, masker, stayMs, limitMs, interruption }), abandoned]);
-    const { exit, text }: Outcome =
-      hasCrashed && played.exit === 'pass' ? { exit: 'thresholdFailed', text: 'An endpoint crashed.' } : played;
+    const outcome = await Promise.race([executeOnce({ setup, timers, log, masker, stayMs, limitMs, interruption }), abandoned]);
+    const { exit, text }: OnceOutcome =
+      hasCrashed && outcome.exit === 'pass' ? { exit: 'thresholdFailed', text: 'An endpoint crashed.' } : outcome;
     log.add(null, { kind: 'verdict', passed: exit === 'pass', exitCode: EXIT[exit], text });
     finish(exit);
   } finally {
@@ -78,7 +78,7 @@ export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras:
 function printerFor({ groups, meetings }: ValidScenario, { json, color }: RunFlags): (event: PrintedEvent) => void {
   if (json === true) return (event) => out(JSON.stringify(event));
   const groupWidth = Math.max(meetings === null ? 0 : PROVISION.length, ...groups.map(({ name }) => name.length));
-  const render = createRenderer(createStyle(color && isTty() && !isColorForbidden()), groupWidth);
+  const render = createRenderer(createStyle(color && isTty() && !isColorDisabled()), groupWidth);
   return (event) => out(render(event).join('\n'));
 }
 
@@ -92,9 +92,9 @@ function notesOn({ name, thresholds, timetable }: ValidScenario, file: string, {
 }
 
 /** The first signal stops the run gracefully, with the teardown. The second abandons it. */
-function watchSignals(log: EventLog): { readonly interruption: AbortSignal; readonly abandoned: Promise<Outcome> } {
+function watchSignals(log: EventLog): { readonly interruption: AbortSignal; readonly abandoned: Promise<OnceOutcome> } {
   const controller = new AbortController();
-  const abandoned = Promise.withResolvers<Outcome>();
+  const abandoned = Promise.withResolvers<OnceOutcome>();
   onSignals(() => {
     if (controller.signal.aborted)
       return abandoned.resolve({

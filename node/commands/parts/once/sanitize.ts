@@ -2,7 +2,7 @@
 // binary data. Both the text and the JSON output pass through here.
 
 import { isUtf8 } from 'node:buffer';
-import { clean } from '../../../base/clean-text.ts';
+import { sanitizeLine } from '../../../base/clean-text.ts';
 import type { TraceMessage } from '../../../base/trace.ts';
 import type { OnceEvent, PrintedMessage } from './events.ts';
 import type { Masker } from './masking.ts';
@@ -36,7 +36,7 @@ function bodyOf({ body = '', bodyBytes = Buffer.byteLength(body) }: TraceMessage
   const masked = masker.text(text).trimEnd();
   const lines = masked.slice(0, BODY_CHARACTERS_MAX).split(/\r?\n/);
   const isTruncated = body.length > SCANNED_CHARACTERS_MAX || masked.length > BODY_CHARACTERS_MAX || lines.length > BODY_LINES_MAX;
-  return { body: lines.slice(0, BODY_LINES_MAX).map(clean).join('\n'), bodyBytes, ...(isTruncated && { bodyTruncated: true }) };
+  return { body: lines.slice(0, BODY_LINES_MAX).map(sanitizeLine).join('\n'), bodyBytes, ...(isTruncated && { bodyTruncated: true }) };
 }
 
 /** Converts a decoded ASN.1 value into plain JSON data. */
@@ -51,7 +51,7 @@ function fieldsOf(fields: unknown, masker: Masker): unknown {
     const value = masker.field(name, original);
     count++;
     if (value instanceof Uint8Array) return shortened(bytesText(name, value), FOUND_CHARACTERS_MAX);
-    if (typeof value === 'string') return clean(shortened(masker.text(value), FOUND_CHARACTERS_MAX));
+    if (typeof value === 'string') return sanitizeLine(shortened(masker.text(value), FOUND_CHARACTERS_MAX));
     if (typeof value !== 'object' || value === null) return value;
     const entries: [string, unknown][] = [];
     for (const [key, item] of Object.entries(value)) {
@@ -66,15 +66,15 @@ function fieldsOf(fields: unknown, masker: Masker): unknown {
 }
 
 export function sanitize(event: OnceEvent, masker: Masker): PrintedMessage | Exclude<OnceEvent, TraceMessage> {
-  const line = (text: string): string => clean(shortened(masker.text(scanned(text)), LINE_CHARACTERS_MAX));
+  const line = (text: string): string => sanitizeLine(shortened(masker.text(scanned(text)), LINE_CHARACTERS_MAX));
   const found = (name: string, value: string | null): string | null =>
-    value && clean(shortened(masker.named(name, scanned(value)), FOUND_CHARACTERS_MAX));
+    value && sanitizeLine(shortened(masker.named(name, scanned(value)), FOUND_CHARACTERS_MAX));
   switch (event.kind) {
     case 'message': {
       const { kind, protocol, direction, summary, peer, headers, fields, timingsMs } = event;
       const shownHeaders = headers
         ?.slice(0, HEADERS_MAX)
-        .map(([name, value]) => [line(name), clean(shortened(masker.header(name, scanned(value)), LINE_CHARACTERS_MAX))] as const);
+        .map(([name, value]) => [line(name), sanitizeLine(shortened(masker.header(name, scanned(value)), LINE_CHARACTERS_MAX))] as const);
       if (headers !== undefined && headers.length > HEADERS_MAX)
         shownHeaders?.push(['...', `${headers.length - HEADERS_MAX} more headers`]);
       return {

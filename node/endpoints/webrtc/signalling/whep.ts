@@ -1,21 +1,21 @@
 // Signaling `whep` (draft-ietf-wish-whep): a viewer of one stream.
 
-import { type HttpSessionOptions, httpSessionShape, prepareHttpSessions } from '../http-session.ts';
+import { type HttpSessionOptions, httpSessionSchema, prepareHttpSessions } from '../http-session.ts';
 import { PUBLISHERS_MAX } from '../role.ts';
-import type { Signalling } from '../types.ts';
+import type { SignalingProtocol } from '../types.ts';
 
-export const signalling: Signalling<HttpSessionOptions> = {
+export const signalling: SignalingProtocol<HttpSessionOptions> = {
   name: 'whep',
-  options: httpSessionShape.describe('Subscribe with WHEP.'),
+  options: httpSessionSchema.describe('Subscribe with WHEP.'),
   urls: ({ url }) => [url],
-  abilities: () => ({
+  capabilities: () => ({
     title: 'whep',
     sends: [],
     publishersMax: PUBLISHERS_MAX,
-    usual: { profile: 'viewer', publishers: 1 },
+    defaults: { profile: 'viewer', publishers: 1 },
     hasRestart: true,
     hasTrickle: true,
-    namesRelays: true,
+    advertisesRelays: true,
   }),
   prepare: prepareHttpSessions,
 };

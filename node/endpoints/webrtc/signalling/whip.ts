@@ -1,22 +1,22 @@
 // Signaling `whip` (RFC 9725): publishes one stream, as an encoder does.
 
-import { type HttpSessionOptions, httpSessionShape, prepareHttpSessions } from '../http-session.ts';
-import { KINDS } from '../role.ts';
-import type { Signalling } from '../types.ts';
+import { type HttpSessionOptions, httpSessionSchema, prepareHttpSessions } from '../http-session.ts';
+import { TRACK_KINDS } from '../role.ts';
+import type { SignalingProtocol } from '../types.ts';
 
-export const signalling: Signalling<HttpSessionOptions> = {
+export const signalling: SignalingProtocol<HttpSessionOptions> = {
   name: 'whip',
-  options: httpSessionShape.describe('Publish with WHIP.'),
+  options: httpSessionSchema.describe('Publish with WHIP.'),
   urls: ({ url }) => [url],
-  abilities: () => ({
+  capabilities: () => ({
     title: 'whip',
-    sends: KINDS,
+    sends: TRACK_KINDS,
     publishersMax: 0,
-    usual: { profile: 'camera-360p', publishers: 0 },
+    defaults: { profile: 'camera-360p', publishers: 0 },
     needsSending: true,
     hasRestart: true,
     hasTrickle: true,
-    namesRelays: true,
+    advertisesRelays: true,
   }),
   prepare: prepareHttpSessions,
 };

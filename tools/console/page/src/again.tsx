@@ -2,32 +2,32 @@
 // open the run in Catapult for editing.
 
 import { useEffect, useState } from 'preact/hooks';
-import type { AgainView } from '../../protocol.ts';
+import type { RerunView } from '../../protocol.ts';
 import { api } from './api.ts';
-import { Ask } from './ask.tsx';
-import { CostTable, Refusals } from './cost-table.tsx';
-import { Trouble } from './parts.tsx';
+import { ConfirmDialog } from './ask.tsx';
+import { CostTable, LaunchProblems } from './cost-table.tsx';
+import { ErrorNotice } from './parts.tsx';
 import { goTo } from './route.ts';
-import { shown } from './text.ts';
+import { displayText } from './text.ts';
 
 /** Opens Catapult with the form filled in from a stored run. */
-export const openFilled = (path: string, id: string): void => goTo('catapult', ...path.split('/'), 'again', id);
+export const openInCatapult = (path: string, id: string): void => goTo('catapult', ...path.split('/'), 'again', id);
 
-interface AgainInit {
+interface RerunDialogProps {
   readonly id: string;
   /** Receives the cost that the user accepted, or null for a local run. */
   readonly onStart: (agreedUsd: number | null) => void;
   readonly onClose: () => void;
 }
 
-export function Again({ id, onStart, onClose }: AgainInit) {
-  const [view, setView] = useState<AgainView | null>(null);
+export function RerunDialog({ id, onStart, onClose }: RerunDialogProps) {
+  const [view, setView] = useState<RerunView | null>(null);
   const [error, setError] = useState<unknown>(null);
   useEffect(() => void api.again(id).then(setView, setError), [id]);
   // The form cannot open a scenario from another folder.
-  const isOfHere = view?.problems.every(({ code }) => code !== 'QUILT_CONSOLE_PATH') === true;
+  const isInFolder = view?.problems.every(({ code }) => code !== 'QUILT_CONSOLE_PATH') === true;
   return (
-    <Ask
+    <ConfirmDialog
       title="Repeat this run?"
       yes={view?.cost == null ? 'Start the run' : 'Launch'}
       no="Cancel"
@@ -38,20 +38,20 @@ export function Again({ id, onStart, onClose }: AgainInit) {
       onClose={onClose}
       more={
         view !== null &&
-        isOfHere && (
-          <button type="button" onClick={() => openFilled(view.request.path, id)}>
+        isInFolder && (
+          <button type="button" onClick={() => openInCatapult(view.request.path, id)}>
             Open in Catapult
           </button>
         )
       }
     >
-      <p class="dim">{shown(id)}</p>
+      <p class="dim">{displayText(id)}</p>
       {view?.isChanged === true && (
-        <p class="notice warn">{shown(view.request.path)} has changed since that run. The current version will be used.</p>
+        <p class="notice warn">{displayText(view.request.path)} has changed since that run. The current version will be used.</p>
       )}
       {view?.cost != null && <CostTable cost={view.cost} />}
-      {view !== null && <Refusals problems={view.problems} />}
-      {error !== null && <Trouble error={error} />}
-    </Ask>
+      {view !== null && <LaunchProblems problems={view.problems} />}
+      {error !== null && <ErrorNotice error={error} />}
+    </ConfirmDialog>
   );
 }

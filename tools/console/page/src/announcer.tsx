@@ -5,30 +5,30 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { outcomeOf } from '../../../../node/report/view/outcome.ts';
 import { after } from './browser.ts';
 import { useModel } from './model.ts';
-import { cut, shown } from './text.ts';
+import { displayText, truncateText } from './text.ts';
 
-const APART_MS = 4000;
-const SAID_MAX = 3;
-const WORDS_MAX = 160;
+const INTERVAL_MS = 4000;
+const BATCH_MAX = 3;
+const LENGTH_MAX = 160;
 
 /** Joins the first pending announcements and counts the rest. */
-export function sentenceOf(waiting: readonly string[]): string {
-  const said = waiting.slice(0, SAID_MAX).map((text) => shown(cut(text, WORDS_MAX) ?? text));
-  const more = waiting.length - said.length;
-  return [...said, ...(more > 0 ? [`and ${more} more events`] : [])].join('. ');
+export function formatAnnouncement(waiting: readonly string[]): string {
+  const announcement = waiting.slice(0, BATCH_MAX).map((text) => displayText(truncateText(text, LENGTH_MAX) ?? text));
+  const more = waiting.length - announcement.length;
+  return [...announcement, ...(more > 0 ? [`and ${more} more events`] : [])].join('. ');
 }
 
 export function Announcer() {
   const { live, events, report } = useModel();
-  const [said, setSaid] = useState('');
+  const [announcement, setAnnouncement] = useState('');
   const waiting = useRef<string[]>([]);
   const isQuiet = useRef(false);
   const known = useRef<{ runId: string | null; phase: string; newestMs: number; outcome: string } | null>(null);
   const speak = (): void => {
     if (isQuiet.current || waiting.current.length === 0) return;
-    setSaid(sentenceOf(waiting.current.splice(0)));
+    setAnnouncement(formatAnnouncement(waiting.current.splice(0)));
     isQuiet.current = true;
-    after(APART_MS, () => {
+    after(INTERVAL_MS, () => {
       isQuiet.current = false;
       speak();
     });
@@ -55,7 +55,7 @@ export function Announcer() {
   }, [live, events, report]);
   return (
     <p class="hidden announcer" role="status" aria-label="Run updates">
-      {said === '' ? null : said}
+      {announcement === '' ? null : announcement}
     </p>
   );
 }

@@ -3,30 +3,30 @@
 
 import type { Summary } from '../../../../node/report/summary-types.ts';
 import type {
-  AddedView,
-  AgainView,
+  ActionResponse,
+  AddedFilesView,
   CloudRow,
-  Done,
+  CommandRequest,
   FaultTypeRow,
   FileRequest,
-  IsDone,
+  InstancesRequest,
   LogTail,
-  MachinesRequest,
-  NewRequest,
-  OrderRequest,
+  NewScenarioRequest,
+  OkResponse,
   PlanView,
-  RunBySecond,
+  RerunView,
   RunRow,
+  RunTimeline,
   ScenarioRow,
   SessionView,
   ShareView,
   StartRequest,
-  TotalRequest,
+  TotalLoadRequest,
   WatchRequest,
 } from '../../protocol.ts';
-import type { Schema } from './schema-words.ts';
+import type { CompletionSchema } from './schema-words.ts';
 
-export class ApiProblem extends Error {
+export class ApiError extends Error {
   readonly status: number;
   readonly hint: string;
   readonly code: string;
@@ -41,71 +41,71 @@ export class ApiProblem extends Error {
   }
 }
 
-async function ask(method: 'GET' | 'POST' | 'PUT', path: string, body?: unknown): Promise<Response> {
+async function send(method: 'GET' | 'POST' | 'PUT', path: string, body?: unknown): Promise<Response> {
   const headers: Record<string, string> = body === undefined ? {} : { 'content-type': 'application/json' };
   const content = body === undefined ? null : JSON.stringify(body);
-  const answer = await fetch(`/api/v1/${path}`, { method, headers, body: content, credentials: 'same-origin' }).catch(() => {
-    throw new ApiProblem(0, 'the console does not respond', 'is `quilt-swarm console` still running?');
+  const response = await fetch(`/api/v1/${path}`, { method, headers, body: content, credentials: 'same-origin' }).catch(() => {
+    throw new ApiError(0, 'the console does not respond', 'is `quilt-swarm console` still running?');
   });
-  if (answer.ok) return answer;
-  const told = (await answer.json().catch(() => ({}))) as Readonly<Record<string, unknown>>;
-  const textOf = (name: string): string => (typeof told[name] === 'string' ? told[name] : '');
-  const message = textOf('message') || `the console responded with status ${answer.status}`;
-  throw new ApiProblem(answer.status, message, textOf('hint'), textOf('code'), textOf('key'));
+  if (response.ok) return response;
+  const errorBody = (await response.json().catch(() => ({}))) as Readonly<Record<string, unknown>>;
+  const textOf = (name: string): string => (typeof errorBody[name] === 'string' ? errorBody[name] : '');
+  const message = textOf('message') || `the console responded with status ${response.status}`;
+  throw new ApiError(response.status, message, textOf('hint'), textOf('code'), textOf('key'));
 }
 
-const json = async <T>(answer: Promise<Response>): Promise<T> => (await (await answer).json()) as T;
+const json = async <T>(response: Promise<Response>): Promise<T> => (await (await response).json()) as T;
 
-export interface PlanQuestion {
+export interface PlanQuery {
   readonly path: string;
   readonly text: string;
   readonly variables: Readonly<Record<string, string>>;
   readonly nodes: number;
   /** Omitted for a local run. */
-  readonly machines?: MachinesRequest;
+  readonly machines?: InstancesRequest;
   /** Omitted to keep the load of the scenario. */
-  readonly total?: TotalRequest;
+  readonly total?: TotalLoadRequest;
 }
 
 /** A scenario as stored in its file. */
-export interface ReadScenario {
+export interface VersionedScenario {
   readonly text: string;
   /** The ETag of the text. The console refuses to overwrite or start a file with a different version. */
   readonly version: string | null;
 }
-const versionOf = (answer: Response): string | null => answer.headers.get('etag');
+const versionOf = (response: Response): string | null => response.headers.get('etag');
 
 export const api = {
-  session: () => json<SessionView>(ask('GET', 'session')),
-  log: (node: string) => json<LogTail>(ask('GET', `nodes/${encodeURIComponent(node)}/log`)),
-  schema: () => json<Schema>(ask('GET', 'schema')),
-  faultTypes: () => json<FaultTypeRow[]>(ask('GET', 'fault-types')),
-  scenarios: () => json<ScenarioRow[]>(ask('GET', 'scenarios')),
-  make: (request: NewRequest) => json<AddedView>(ask('POST', 'scenarios', request)),
-  take: (request: FileRequest) => json<AddedView>(ask('POST', 'files', request)),
-  scenario: async (path: string): Promise<ReadScenario> => {
-    const answer = await ask('GET', `scenario?path=${encodeURIComponent(path)}`);
-    return { text: await answer.text(), version: versionOf(answer) };
+  session: () => json<SessionView>(send('GET', 'session')),
+  log: (node: string) => json<LogTail>(send('GET', `nodes/${encodeURIComponent(node)}/log`)),
+  schema: () => json<CompletionSchema>(send('GET', 'schema')),
+  faultTypes: () => json<FaultTypeRow[]>(send('GET', 'fault-types')),
+  scenarios: () => json<ScenarioRow[]>(send('GET', 'scenarios')),
+  make: (request: NewScenarioRequest) => json<AddedFilesView>(send('POST', 'scenarios', request)),
+  take: (request: FileRequest) => json<AddedFilesView>(send('POST', 'files', request)),
+  scenario: async (path: string): Promise<VersionedScenario> => {
+    const response = await send('GET', `scenario?path=${encodeURIComponent(path)}`);
+    return { text: await response.text(), version: versionOf(response) };
   },
   /** `version` is the version to overwrite; null overwrites any version. */
-  save: async (path: string, text: string, version: string | null): Promise<ReadScenario> => {
-    const answer = await ask('PUT', 'scenario', { path, text, ...(version === null ? {} : { version }) });
-    return { text, version: versionOf(answer) };
+  save: async (path: string, text: string, version: string | null): Promise<VersionedScenario> => {
+    const response = await send('PUT', 'scenario', { path, text, ...(version === null ? {} : { version }) });
+    return { text, version: versionOf(response) };
   },
-  plan: (question: PlanQuestion) => json<PlanView>(ask('POST', 'plan', question)),
-  runs: () => json<RunRow[]>(ask('GET', 'runs')),
-  summary: (id: string) => json<Summary>(ask('GET', `runs/${encodeURIComponent(id)}/summary`)),
+  plan: (query: PlanQuery) => json<PlanView>(send('POST', 'plan', query)),
+  runs: () => json<RunRow[]>(send('GET', 'runs')),
+  summary: (id: string) => json<Summary>(send('GET', `runs/${encodeURIComponent(id)}/summary`)),
   /** Null means the watched run. */
   reportHtml: async (id: string | null) =>
-    (await ask('GET', id === null ? 'report.html' : `runs/${encodeURIComponent(id)}/report.html`)).blob(),
-  runTimeline: (id: string) => json<RunBySecond>(ask('GET', `runs/${encodeURIComponent(id)}/timeline`)),
-  start: (request: StartRequest) => json<Done>(ask('POST', 'runs', request)),
-  clouds: () => json<CloudRow[]>(ask('GET', 'clouds')),
-  again: (id: string) => json<AgainView>(ask('GET', `runs/${encodeURIComponent(id)}/again`)),
+    (await send('GET', id === null ? 'report.html' : `runs/${encodeURIComponent(id)}/report.html`)).blob(),
+  runTimeline: (id: string) => json<RunTimeline>(send('GET', `runs/${encodeURIComponent(id)}/timeline`)),
+  start: (request: StartRequest) => json<ActionResponse>(send('POST', 'runs', request)),
+  clouds: () => json<CloudRow[]>(send('GET', 'clouds')),
+  again: (id: string) => json<RerunView>(send('GET', `runs/${encodeURIComponent(id)}/again`)),
   startAgain: (id: string, agreedUsd: number | null) =>
-    json<Done>(ask('POST', `runs/${encodeURIComponent(id)}/again`, agreedUsd === null ? {} : { agreedUsd })),
-  share: () => json<ShareView>(ask('POST', 'share', {})),
-  watch: (run: WatchRequest['run']) => json<IsDone>(ask('POST', 'watch', { run })),
-  order: (request: OrderRequest) => json<Done>(ask('POST', 'orders', request)),
-  logout: () => ask('POST', 'logout', {}),
+    json<ActionResponse>(send('POST', `runs/${encodeURIComponent(id)}/again`, agreedUsd === null ? {} : { agreedUsd })),
+  share: () => json<ShareView>(send('POST', 'share', {})),
+  watch: (run: WatchRequest['run']) => json<OkResponse>(send('POST', 'watch', { run })),
+  order: (request: CommandRequest) => json<ActionResponse>(send('POST', 'orders', request)),
+  logout: () => send('POST', 'logout', {}),
 };

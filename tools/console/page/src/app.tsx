@@ -4,15 +4,15 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { Banner } from './banner.tsx';
 import { Catapult } from './catapult.tsx';
-import { type Line, useModel } from './model.ts';
+import { type ConnectionState, useModel } from './model.ts';
 import { Loading, type Tab, Tabs } from './parts.tsx';
 import { goTo, useRoute } from './route.ts';
-import { Runs } from './runs.tsx';
+import { RunsTab } from './runs.tsx';
 import { Scoreboard } from './scoreboard.tsx';
-import { askSession } from './session.ts';
-import { Share } from './share.tsx';
-import { landingOf, type Stand, standNames, standOf, subjectOf, titleOf } from './stand.ts';
-import { setTheme, type Theme, themeNow } from './theme.ts';
+import { refreshSession } from './session.ts';
+import { ShareButton } from './share.tsx';
+import { footerTextOf, initialViewOf, RUN_STATUS_LABELS, type RunStatus, runStatusOf, titleOf } from './stand.ts';
+import { currentTheme, setTheme, type Theme } from './theme.ts';
 
 const themes: ReadonlyArray<readonly [Theme, string]> = [
   ['system', 'System'],
@@ -21,7 +21,7 @@ const themes: ReadonlyArray<readonly [Theme, string]> = [
 ];
 
 function ThemeSwitch() {
-  const [theme, setShown] = useState(themeNow());
+  const [theme, setShown] = useState(currentTheme());
   return (
     <label class="choice theme">
       <span class="hidden">Theme</span>
@@ -44,7 +44,7 @@ function ThemeSwitch() {
 }
 
 /** The CSS class that colors the status dot. */
-const standTone: Readonly<Record<Stand, Line['is']>> = {
+const statusClass: Readonly<Record<RunStatus, ConnectionState['is']>> = {
   connecting: 'connecting',
   none: 'away',
   forming: 'connecting',
@@ -56,17 +56,17 @@ const standTone: Readonly<Record<Stand, Line['is']>> = {
 
 export function App() {
   const model = useModel();
-  const { session, live, line } = model;
-  const stand = standOf(model);
+  const { session, live, connection } = model;
+  const status = runStatusOf(model);
   const [first, ...rest] = useRoute();
   const hasCatapult = session !== null && (session.mode === 'catapult' || session.canStart);
   const tabs: Tab[] = [{ id: 'live', name: 'Scoreboard' }];
   if (hasCatapult) tabs.push({ id: 'catapult', name: 'Catapult' }, { id: 'runs', name: 'Runs' });
   // Choose the default tab once, so that a run started elsewhere does not take the user away from a scenario or report.
-  const landing = useRef<ReturnType<typeof landingOf>>(null);
-  landing.current ??= landingOf(model);
-  const usual = hasCatapult && landing.current === 'catapult' ? 'catapult' : 'live';
-  const chosen = tabs.find(({ id }) => id === first)?.id ?? usual;
+  const landing = useRef<ReturnType<typeof initialViewOf>>(null);
+  landing.current ??= initialViewOf(model);
+  const defaultTab = hasCatapult && landing.current === 'catapult' ? 'catapult' : 'live';
+  const chosen = tabs.find(({ id }) => id === first)?.id ?? defaultTab;
   const title = titleOf(model);
   // Until the session's permissions are known, showing a different tab than requested would only cause a flash.
   const isUnknown = session === null && first !== undefined && first !== 'live';
@@ -75,7 +75,7 @@ export function App() {
   }, [title]);
   // Scroll to the top when the tab changes.
   useEffect(() => scrollTo(0, 0), [chosen]);
-  useEffect(askSession, [live === null, live?.runId, line.is === 'lost']);
+  useEffect(refreshSession, [live === null, live?.runId, connection.is === 'lost']);
   return (
     <>
       <button type="button" class="skip" onClick={() => document.getElementById('page')?.focus()}>
@@ -89,10 +89,10 @@ export function App() {
         <nav aria-label="Console sections">
           <Tabs label="Console sections" tabs={tabs} chosen={chosen} onChoose={(id) => goTo(id)} />
         </nav>
-        <span class={`line ${standTone[stand]}`} role="status">
-          {standNames[stand]}
+        <span class={`line ${statusClass[status]}`} role="status">
+          {RUN_STATUS_LABELS[status]}
         </span>
-        {session?.canShare === true && <Share />}
+        {session?.canShare === true && <ShareButton />}
         <ThemeSwitch />
       </header>
       <Banner {...model} />
@@ -100,12 +100,12 @@ export function App() {
         <div id="page" class="page" role="tabpanel" aria-labelledby={`tab-${chosen}`} tabIndex={-1}>
           {chosen === 'live' && (isUnknown ? <Loading what="the console" /> : <Scoreboard />)}
           {chosen === 'catapult' && <Catapult path={rest} />}
-          {chosen === 'runs' && <Runs path={rest} />}
+          {chosen === 'runs' && <RunsTab path={rest} />}
         </div>
       </main>
       <footer class="bottom dim">
         {session !== null &&
-          `version ${session.version} · ${subjectOf(model)} · ${session.canSteer ? 'operator access' : 'read-only access'}`}
+          `version ${session.version} · ${footerTextOf(model)} · ${session.canSteer ? 'operator access' : 'read-only access'}`}
       </footer>
     </>
   );

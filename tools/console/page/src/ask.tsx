@@ -3,9 +3,9 @@
 
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { Command } from './parts.tsx';
+import { CommandLine } from './parts.tsx';
 
-export interface AskInit {
+export interface ConfirmDialogProps {
   readonly title: string;
   readonly yes: string;
   readonly no: string;
@@ -20,14 +20,14 @@ export interface AskInit {
   readonly more?: ComponentChildren;
 }
 
-export function Ask({ title, yes, no, tone, command, isPossible = true, onYes, onClose, children, more }: AskInit) {
+export function ConfirmDialog({ title, yes, no, tone, command, isPossible = true, onYes, onClose, children, more }: ConfirmDialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current?.showModal(), []);
   return (
     <dialog ref={dialog} aria-labelledby="ask-title" onClose={onClose}>
       <h2 id="ask-title">{title}</h2>
       {children}
-      {command !== null && <Command command={command} />}
+      {command !== null && <CommandLine command={command} />}
       <div class="buttons end">
         <button type="button" onClick={() => dialog.current?.close()}>
           {no}

@@ -3,8 +3,8 @@
 import { exponentialBackoffMs } from '../../../../node/base/retry.ts';
 
 const FIRST_MS = 500;
-const MOST_MS = 15_000;
+const MAX_MS = 15_000;
 
 /** `attempt` starts at 0; `jitter` is from 0 to 1. */
-export const waitBefore = (attempt: number, spread: number): number =>
-  Math.round(exponentialBackoffMs(FIRST_MS, attempt, MOST_MS) * (0.75 + spread / 2));
+export const reconnectDelayMs = (attempt: number, jitter: number): number =>
+  Math.round(exponentialBackoffMs(FIRST_MS, attempt, MAX_MS) * (0.75 + jitter / 2));

@@ -1,13 +1,13 @@
 // The banner shown when the connection to the console is lost or the swarm is unreachable. The last known data stays
 // visible below it. A finished run gets no banner; see end-note.tsx.
 
-import { clockOf } from './end-note.tsx';
-import type { Model } from './model.ts';
-import { Text } from './parts.tsx';
+import { formatWallTime } from './end-note.tsx';
+import type { PageModel } from './model.ts';
+import { UntrustedText } from './parts.tsx';
 import { retryNow } from './socket.ts';
 import { isServedByNode } from './stand.ts';
 
-function Lost({ retryMs }: { retryMs: number }) {
+function ConnectionLost({ retryMs }: { retryMs: number }) {
   return (
     <div class="banner bad" role="alert">
       <span>
@@ -22,21 +22,21 @@ function Lost({ retryMs }: { retryMs: number }) {
   );
 }
 
-function Away({ message, heardWallMs }: { message: string; heardWallMs: number | null }) {
-  const since = heardWallMs === null ? '' : ` since ${clockOf(heardWallMs)}; showing the last known data`;
+function SwarmUnreachable({ message, heardWallMs }: { message: string; heardWallMs: number | null }) {
+  const since = heardWallMs === null ? '' : ` since ${formatWallTime(heardWallMs)}; showing the last known data`;
   return (
     <div class="banner warn" role="alert">
       <span>
-        The swarm has not responded{since}. Retrying: <Text text={message} max={160} />
+        The swarm has not responded{since}. Retrying: <UntrustedText text={message} max={160} />
       </span>
     </div>
   );
 }
 
-export function Banner(model: Model) {
-  const { line, live, session } = model;
-  if (line.is === 'lost') return isServedByNode(model) ? null : <Lost retryMs={line.retryMs} />;
+export function Banner(model: PageModel) {
+  const { connection, live, session } = model;
+  if (connection.is === 'lost') return isServedByNode(model) ? null : <ConnectionLost retryMs={connection.retryMs} />;
   // Before the first run, Catapult has no swarm that could be unreachable.
   const hasRun = live !== null || session?.mode === 'watch';
-  return line.is === 'away' && !line.isOver && hasRun ? <Away {...line} /> : null;
+  return connection.is === 'away' && !connection.isOver && hasRun ? <SwarmUnreachable {...connection} /> : null;
 }

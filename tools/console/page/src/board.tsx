@@ -3,41 +3,41 @@
 
 import { useState } from 'preact/hooks';
 import type { EventRow, LiveState, NodeRow } from '../../protocol.ts';
-import { Breakdown } from './breakdown.tsx';
-import { Events } from './lists.tsx';
+import { LocationBreakdown } from './breakdown.tsx';
+import { EventList } from './lists.tsx';
 import { NodeTable } from './node-table.tsx';
-import { Groups, Overview } from './overview.tsx';
+import { GroupTable, Overview } from './overview.tsx';
 import { ShardMapCard } from './shard-map.tsx';
 import { formatClock } from './text.ts';
 import { Thresholds } from './thresholds.tsx';
 
-export const Load = ({ live }: { live: LiveState }) => (
+export const LoadSection = ({ live }: { live: LiveState }) => (
   <div class="columns">
-    <Groups board={live.board} />
+    <GroupTable board={live.board} />
     <Thresholds thresholds={live.thresholds} isForming={live.board.phase === 'forming'} />
   </div>
 );
 
-export const Nodes = ({ live, onLog }: { live: LiveState; onLog: (node: NodeRow) => void }) => (
+export const NodesSection = ({ live, onLog }: { live: LiveState; onLog: (node: NodeRow) => void }) => (
   <NodeTable nodes={live.nodes} hasShards={!live.isOneMachine} onLog={onLog} />
 );
 
-export const Places = ({ live, events }: { live: LiveState; events: readonly EventRow[] }) => (
+export const LocationsSection = ({ live, events }: { live: LiveState; events: readonly EventRow[] }) => (
   <>
-    <Breakdown live={live} />
+    <LocationBreakdown live={live} />
     {live.isOneMachine ? (
-      <Events events={events} />
+      <EventList events={events} />
     ) : (
       <div class="columns plain">
         <ShardMapCard live={live} />
-        <Events events={events} />
+        <EventList events={events} />
       </div>
     )}
   </>
 );
 
 /** The last live state of a finished run, rendered only when expanded. */
-export function LastSeen(props: { live: LiveState; events: readonly EventRow[]; onLog: (node: NodeRow) => void }) {
+export function LastLiveView(props: { live: LiveState; events: readonly EventRow[]; onLog: (node: NodeRow) => void }) {
   const { live, events, onLog } = props;
   const [isOpen, setOpen] = useState(false);
   return (
@@ -46,9 +46,9 @@ export function LastSeen(props: { live: LiveState; events: readonly EventRow[]; 
       {isOpen && (
         <>
           <Overview live={live} isOver />
-          <Load live={live} />
-          <Nodes live={live} onLog={onLog} />
-          <Places live={live} events={events} />
+          <LoadSection live={live} />
+          <NodesSection live={live} onLog={onLog} />
+          <LocationsSection live={live} events={events} />
         </>
       )}
     </details>

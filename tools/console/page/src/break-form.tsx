@@ -2,57 +2,57 @@
 // the user types. The server validates the input, which is kept if it is rejected.
 
 import { useEffect, useState } from 'preact/hooks';
-import { words } from '../../../../node/base/shell-words.ts';
-import { type BreakWish, breakWords } from '../../../../node/plan/fault-words.ts';
+import { shellJoin } from '../../../../node/base/shell-words.ts';
+import { type BreakRequest, breakArgv } from '../../../../node/plan/fault-words.ts';
 import type { FaultTypeRow } from '../../protocol.ts';
 import { api } from './api.ts';
-import { Ask } from './ask.tsx';
-import { Trouble } from './parts.tsx';
+import { ConfirmDialog } from './ask.tsx';
+import { ErrorNotice } from './parts.tsx';
 
-const FIRST = { type: '', options: '', for: '30s', where: '', pick: '' };
-type Typed = typeof FIRST;
+const INITIAL_VALUES = { type: '', options: '', for: '30s', where: '', pick: '' };
+type FormValues = typeof INITIAL_VALUES;
 
 const given = (text: string): string | undefined => text.trim() || undefined;
 
 /** Returns null if the labels are malformed, because ignoring them would affect unintended hosts. */
-function wishOf(typed: Typed, { type, isMoment, isPlaced }: FaultTypeRow): BreakWish | null {
-  const what = { fault: type, options: given(typed.options), for: isMoment ? undefined : given(typed.for) };
+function toRequest(values: FormValues, { type, isMoment, isPlaced }: FaultTypeRow): BreakRequest | null {
+  const what = { fault: type, options: given(values.options), for: isMoment ? undefined : given(values.for) };
   if (isPlaced) return what;
-  const pairs = given(typed.where)
+  const pairs = given(values.where)
     ?.split(',')
     .map((pair) => pair.split('=').map(given));
   if (pairs?.some((pair) => pair.length !== 2 || pair.includes(undefined))) return null;
-  return { ...what, where: pairs && Object.fromEntries(pairs), pick: given(typed.pick) };
+  return { ...what, where: pairs && Object.fromEntries(pairs), pick: given(values.pick) };
 }
 
-export function BreakButton({ isPossible, onBreak }: { isPossible: boolean; onBreak: (wish: BreakWish) => void }) {
-  const [isAsked, setAsked] = useState(false);
-  const [typed, setTyped] = useState(FIRST);
+export function BreakButton({ isPossible, onBreak }: { isPossible: boolean; onBreak: (request: BreakRequest) => void }) {
+  const [isOpen, setOpen] = useState(false);
+  const [values, setValues] = useState(INITIAL_VALUES);
   return (
     <>
-      <button type="button" class="danger" disabled={!isPossible} title="quilt-swarm break" onClick={() => setAsked(true)}>
+      <button type="button" class="danger" disabled={!isPossible} title="quilt-swarm break" onClick={() => setOpen(true)}>
         Break…
       </button>
-      {isAsked && <BreakForm typed={typed} onTyped={setTyped} onBreak={onBreak} onClose={() => setAsked(false)} />}
+      {isOpen && <BreakForm typed={values} onTyped={setValues} onBreak={onBreak} onClose={() => setOpen(false)} />}
     </>
   );
 }
 
-interface BreakFormInit {
-  readonly typed: Typed;
-  readonly onTyped: (typed: Typed) => void;
-  readonly onBreak: (wish: BreakWish) => void;
+interface BreakFormProps {
+  readonly typed: FormValues;
+  readonly onTyped: (values: FormValues) => void;
+  readonly onBreak: (request: BreakRequest) => void;
   readonly onClose: () => void;
 }
 
-function BreakForm({ typed, onTyped, onBreak, onClose }: BreakFormInit) {
+function BreakForm({ typed: values, onTyped, onBreak, onClose }: BreakFormProps) {
   const [types, setTypes] = useState<readonly FaultTypeRow[]>([]);
   const [error, setError] = useState<unknown>(null);
   useEffect(() => void api.faultTypes().then(setTypes, setError), []);
   const typeOf = (name: string) => types.find(({ type }) => type === name);
-  const chosen = typeOf(typed.type);
-  const wish = chosen === undefined ? null : wishOf(typed, chosen);
-  const field = (name: keyof Typed, title: string, placeholder = '') => (
+  const chosen = typeOf(values.type);
+  const request = chosen === undefined ? null : toRequest(values, chosen);
+  const field = (name: keyof FormValues, title: string, placeholder = '') => (
     <label>
       {title}
       <input
@@ -60,8 +60,8 @@ function BreakForm({ typed, onTyped, onBreak, onClose }: BreakFormInit) {
         autocomplete="off"
         spellcheck={false}
         placeholder={placeholder}
-        value={typed[name]}
-        onInput={(event) => onTyped({ ...typed, [name]: event.currentTarget.value })}
+        value={values[name]}
+        onInput={(event) => onTyped({ ...values, [name]: event.currentTarget.value })}
       />
     </label>
   );
@@ -74,22 +74,22 @@ function BreakForm({ typed, onTyped, onBreak, onClose }: BreakFormInit) {
         </option>
       ));
   return (
-    <Ask
+    <ConfirmDialog
       title="Inject a fault now?"
       yes="Inject"
       no="Cancel"
       tone="danger solid"
-      command={wish && words(...breakWords(wish))}
-      isPossible={wish !== null}
-      onYes={() => wish && onBreak(wish)}
+      command={request && shellJoin(...breakArgv(request))}
+      isPossible={request !== null}
+      onYes={() => request && onBreak(request)}
       onClose={onClose}
     >
       <div class="values-form break-form">
         <label class="wide-field">
           Fault type
           <select
-            value={typed.type}
-            onChange={({ currentTarget: { value } }) => onTyped({ ...typed, type: value, options: typeOf(value)?.example ?? '' })}
+            value={values.type}
+            onChange={({ currentTarget: { value } }) => onTyped({ ...values, type: value, options: typeOf(value)?.example ?? '' })}
           >
             <option value="">select a type</option>
             <optgroup label="Endpoints and the swarm">{options(false)}</optgroup>
@@ -106,12 +106,12 @@ function BreakForm({ typed, onTyped, onBreak, onClose }: BreakFormInit) {
           </>
         )}
       </div>
-      {chosen !== undefined && wish === null && <p class="bad">Write labels as role=media, zone=b</p>}
-      {error !== null && <Trouble error={error} />}
+      {chosen !== undefined && request === null && <p class="bad">Write labels as role=media, zone=b</p>}
+      {error !== null && <ErrorNotice error={error} />}
       <p class="dim">
         The steady state is not checked first.{' '}
         {chosen?.isMoment ? 'This fault is instantaneous and cannot be undone.' : 'The fault heals automatically after its duration.'}
       </p>
-    </Ask>
+    </ConfirmDialog>
   );
 }

@@ -2,8 +2,8 @@
 
 import type { LiveState } from '../../protocol.ts';
 import { type LabelSum, sumsByLabel } from './node-rows.ts';
-import { Card, Text } from './parts.tsx';
-import { formatCount, formatMs, formatShare, shown } from './text.ts';
+import { Card, UntrustedText } from './parts.tsx';
+import { displayText, formatCount, formatMs, formatShare } from './text.ts';
 
 const labels = [
   ['vendor', 'Provider'],
@@ -25,21 +25,21 @@ const counts: ReadonlyArray<readonly [name: string, of: (sum: LabelSum) => strin
   ['Tainted', ({ tainted }) => formatCount(tainted), ({ tainted }) => (tainted > 0 ? 'warn' : '')],
 ];
 
-export function Breakdown({ live: { nodes, latencyByPlace } }: { live: LiveState }) {
+export function LocationBreakdown({ live: { nodes, latencyByPlace } }: { live: LiveState }) {
   const tables = labels.map(([label, name]) => ({ label, name, sums: sumsByLabel(nodes, label) })).filter(({ sums }) => sums.length > 0);
   if (tables.length === 0) return null;
   return (
     <Card title="By location">
       <div class="places">
         {tables.map(({ label, name, sums }) => (
-          <PlaceTable key={label} name={name} sums={sums} latencies={latencyByPlace.filter((latency) => latency.label === label)} />
+          <LocationTable key={label} name={name} sums={sums} latencies={latencyByPlace.filter((latency) => latency.label === label)} />
         ))}
       </div>
     </Card>
   );
 }
 
-function PlaceTable(props: { name: string; sums: readonly LabelSum[]; latencies: LiveState['latencyByPlace'] }) {
+function LocationTable(props: { name: string; sums: readonly LabelSum[]; latencies: LiveState['latencyByPlace'] }) {
   const { name, sums, latencies } = props;
   const metrics = [...new Set(latencies.map(({ metric }) => metric))].slice(0, LATENCIES_MAX);
   const p95 = (value: string, metric: string): number | null =>
@@ -57,7 +57,7 @@ function PlaceTable(props: { name: string; sums: readonly LabelSum[]; latencies:
             ))}
             {metrics.map((metric) => (
               <th scope="col" class="number" key={metric}>
-                {shown(metric)} p95
+                {displayText(metric)} p95
               </th>
             ))}
           </tr>
@@ -65,7 +65,7 @@ function PlaceTable(props: { name: string; sums: readonly LabelSum[]; latencies:
         <tbody>
           {sums.map((sum) => (
             <tr key={sum.value}>
-              <th scope="row">{sum.value === '' ? <span class="dim">none</span> : <Text text={sum.value} max={28} />}</th>
+              <th scope="row">{sum.value === '' ? <span class="dim">none</span> : <UntrustedText text={sum.value} max={28} />}</th>
               {counts.map(([count, of, tone]) => (
                 <td class={`number ${tone(sum)}`} key={count}>
                   {of(sum)}

@@ -3,32 +3,32 @@
 // the user must choose which version to keep.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { AgainView, MachinesRequest, PlanView, ProblemView, ScenarioRow, StartRequest, TotalRequest } from '../../protocol.ts';
-import { ApiProblem, api, type ReadScenario } from './api.ts';
+import type { InstancesRequest, PlanView, ProblemView, RerunView, ScenarioRow, StartRequest, TotalLoadRequest } from '../../protocol.ts';
+import { ApiError, api, type VersionedScenario } from './api.ts';
 import { after } from './browser.ts';
-import { Refusals } from './cost-table.tsx';
+import { LaunchProblems } from './cost-table.tsx';
 import { type Draft, draftOf, keepDraft } from './drafts.ts';
-import { useDropped } from './dropped.ts';
+import { useFileDrop } from './dropped.ts';
 import type { Editor } from './editor.ts';
-import { EditorPlace } from './editor-place.tsx';
-import { ChooseFile, TakenFiles } from './from-files.tsx';
+import { LazyEditor } from './editor-place.tsx';
+import { ChooseFile, ImportResults } from './from-files.tsx';
 import { LoadFields } from './load-fields.tsx';
-import { asWritten, type LoadForm, loadOf, readLoad } from './load-form.ts';
-import { MachinesForm } from './machines-form.tsx';
+import { emptyLoadForm, type LoadForm, parseLoadForm, toLoadForm } from './load-form.ts';
+import { InstancesForm } from './machines-form.tsx';
 import { useModel } from './model.ts';
 import { NewScenario } from './new-form.tsx';
-import { Card, Chip, Loading, Trouble } from './parts.tsx';
-import { type Machines, machinesOf, nowhereElse, requestOf } from './placements.ts';
-import { Plan, Problems } from './plan-view.tsx';
+import { Card, Chip, ErrorNotice, Loading } from './parts.tsx';
+import { type InstancesFormValues, localOnly, toInstancesForm, toInstancesRequest } from './placements.ts';
+import { PlanCard, ProblemList } from './plan-view.tsx';
 import { goTo } from './route.ts';
 import { ScenarioList } from './scenario-list.tsx';
 import { StartButton } from './start-button.tsx';
-import { type Taken, takeFiles } from './take-files.ts';
-import { shown } from './text.ts';
-import { Values } from './values-form.tsx';
+import { type ImportResult, importFiles } from './take-files.ts';
+import { displayText } from './text.ts';
+import { VariablesForm } from './values-form.tsx';
 import { WhyNotStarted } from './why-not-started.tsx';
 
-const PLAN_AFTER_MS = 500;
+const PLAN_DEBOUNCE_MS = 500;
 /** The URL segment, in place of a scenario path, that opens the form for a new scenario. */
 const NEW = 'new';
 
@@ -41,14 +41,14 @@ export function Catapult({ path }: { path: readonly string[] }) {
   useEffect(load, []);
   /** A scenario that was just created without notes. Its start button gets the focus. */
   const [made, setMade] = useState<string | null>(null);
-  const { taken, isBusy, take, show, forget } = useTaken((all) => {
+  const { taken, isBusy, take, show, forget } = useImports((all) => {
     load();
     const scenario = scenarioOf(all);
-    setMade(isPlain(all) ? scenario : null);
+    setMade(hasNoNotes(all) ? scenario : null);
     if (scenario !== null) goTo('catapult', ...scenario.split('/'));
   });
-  const isOver = useDropped(canAdd && !isBusy ? take : null);
-  const { scenario: wanted, again } = placeOf(path);
+  const isOver = useFileDrop(canAdd && !isBusy ? take : null);
+  const { scenario: wanted, again } = parseRoute(path);
   const isEmpty = scenarios?.length === 0 && wanted === null;
   const isNew = canAdd && (path[0] === NEW || isEmpty);
   const chosen = isNew ? null : (wanted ?? scenarios?.[0]?.path ?? null);
@@ -56,10 +56,10 @@ export function Catapult({ path }: { path: readonly string[] }) {
   const isPast = (scenarioOf(taken) ?? chosen) !== chosen || made !== null;
   return (
     <>
-      {error !== null && <Trouble error={error} />}
+      {error !== null && <ErrorNotice error={error} />}
       {scenarios === null && error === null && <Loading what="scenarios" />}
       {isOver && <p class="drop-here">Drop the file to add it to this folder</p>}
-      {taken.length > 0 && !isPast && <TakenFiles taken={taken} onClose={forget} />}
+      {taken.length > 0 && !isPast && <ImportResults taken={taken} onClose={forget} />}
       <div class={`catapult ${scenarios?.length === 0 ? 'alone' : ''}`}>
         {scenarios !== null && scenarios.length > 0 && <ScenarioList scenarios={scenarios} chosen={chosen} canAdd={canAdd} />}
         {isEmpty && !canAdd && <p class="empty dim">There is no scenario in this folder yet.</p>}
@@ -75,23 +75,23 @@ export function Catapult({ path }: { path: readonly string[] }) {
 }
 
 /** Returns the path of the last imported scenario, or null if there is none. */
-const scenarioOf = (taken: readonly Taken[]): string | null =>
+const scenarioOf = (taken: readonly ImportResult[]): string | null =>
   taken.findLast(({ added }) => (added?.path ?? null) !== null)?.added?.path ?? null;
 /** Returns whether all imports succeeded without notes. */
-const isPlain = (taken: readonly Taken[]): boolean => taken.every(({ added }) => added?.notes.length === 0);
+const hasNoNotes = (taken: readonly ImportResult[]): boolean => taken.every(({ added }) => added?.notes.length === 0);
 
 /** Tracks the results of importing dropped, selected or pasted files. */
-function useTaken(onTaken: (taken: readonly Taken[]) => void) {
-  const [taken, setTaken] = useState<readonly Taken[]>([]);
+function useImports(onTaken: (taken: readonly ImportResult[]) => void) {
+  const [taken, setTaken] = useState<readonly ImportResult[]>([]);
   const [isBusy, setBusy] = useState(false);
-  const show = (all: readonly Taken[]): void => {
+  const show = (all: readonly ImportResult[]): void => {
     setTaken(all);
     onTaken(all);
   };
   const take = (files: readonly File[]): void => {
     if (files.length === 0) return;
     setBusy(true);
-    void takeFiles(files).then((all) => {
+    void importFiles(files).then((all) => {
       setBusy(false);
       show(all);
     });
@@ -100,7 +100,7 @@ function useTaken(onTaken: (taken: readonly Taken[]) => void) {
 }
 
 /** Parses the route: a scenario path, optionally followed by the run whose values fill the form. */
-function placeOf(path: readonly string[]): { scenario: string | null; again: string | null } {
+function parseRoute(path: readonly string[]): { scenario: string | null; again: string | null } {
   if (path[0] === NEW) return { scenario: null, again: null };
   const end = path.findIndex((word) => /\.ya?ml$/.test(word)) + 1;
   if (end === 0) return { scenario: path.length === 0 ? null : path.join('/'), again: null };
@@ -113,15 +113,15 @@ function usePlan(
   text: string | null,
   variables: Readonly<Record<string, string>>,
   nodes: number,
-  machines: MachinesRequest | undefined,
-  total: TotalRequest | undefined,
+  machines: InstancesRequest | undefined,
+  total: TotalLoadRequest | undefined,
 ): { plan: PlanView | null; error: unknown } {
   const [found, setFound] = useState<{ plan: PlanView | null; error: unknown }>({ plan: null, error: null });
   const given = JSON.stringify({ variables, machines, total });
   useEffect(() => {
     if (text === null) return;
     let isWanted = true;
-    const cancel = after(found.plan === null ? 0 : PLAN_AFTER_MS, () => {
+    const cancel = after(found.plan === null ? 0 : PLAN_DEBOUNCE_MS, () => {
       api.plan({ path, text, nodes, ...(JSON.parse(given) as Pick<StartRequest, 'variables' | 'machines' | 'total'>) }).then(
         (plan) => isWanted && setFound({ plan, error: null }),
         (error: unknown) => isWanted && setFound((old) => ({ ...old, error })),
@@ -140,24 +140,24 @@ function useForm(again: string | null) {
   const [variables, setVariables] = useState<Readonly<Record<string, string>>>({});
   /** Null until the user chooses a number. */
   const [nodes, setNodes] = useState<number | null>(null);
-  const [machines, setMachines] = useState<Machines>(nowhereElse);
-  const [load, setLoad] = useState<LoadForm>(asWritten);
-  const [from, setFrom] = useState<AgainView | null>(null);
+  const [machines, setMachines] = useState<InstancesFormValues>(localOnly);
+  const [load, setLoad] = useState<LoadForm>(emptyLoadForm);
+  const [from, setFrom] = useState<RerunView | null>(null);
   const [error, setError] = useState<unknown>(null);
   useEffect(() => {
     if (again === null) return;
     api.again(again).then((view) => {
       setVariables(view.request.variables);
       setNodes(view.request.nodes);
-      setLoad(loadOf(view.request.total));
-      setMachines(machinesOf(view.request.machines));
+      setLoad(toLoadForm(view.request.total));
+      setMachines(toInstancesForm(view.request.machines));
       setFrom(view);
     }, setError);
   }, [again]);
   return { variables, setVariables, nodes, setNodes, machines, setMachines, load, setLoad, from, error };
 }
 
-interface WorkbenchInit {
+interface WorkbenchProps {
   readonly path: string;
   /** The ID of the stored run that fills the form. */
   readonly again: string | null;
@@ -166,16 +166,16 @@ interface WorkbenchInit {
   readonly onSaved: () => void;
 }
 
-function Workbench({ path, again, isMade, onSaved }: WorkbenchInit) {
+function Workbench({ path, again, isMade, onSaved }: WorkbenchProps) {
   const { session } = useModel();
-  const [saved, setSaved] = useState<ReadScenario | null>(null);
+  const [saved, setSaved] = useState<VersionedScenario | null>(null);
   const [text, setText] = useState<string | null>(null);
   const form = useForm(again);
   const { variables } = form;
   const [nodesDefault, setNodesDefault] = useState(1);
   const nodes = form.nodes ?? nodesDefault;
-  const machines = requestOf(form.machines);
-  const { total, wrong } = readLoad(form.load);
+  const machines = toInstancesRequest(form.machines);
+  const { total, wrong } = parseLoadForm(form.load);
   const [error, setError] = useState<unknown>(null);
   const [isWritten, setWritten] = useState(false);
   const [isBusy, setBusy] = useState(false);
@@ -215,7 +215,7 @@ function Workbench({ path, again, isMade, onSaved }: WorkbenchInit) {
     onSaved();
     return written.version;
   };
-  const readAgain = async (): Promise<void> => {
+  const reload = async (): Promise<void> => {
     const read = await api.scenario(path);
     setSaved(read);
     editor.current?.setText(read.text);
@@ -239,17 +239,17 @@ function Workbench({ path, again, isMade, onSaved }: WorkbenchInit) {
   const onGoTo = ({ line, column }: ProblemView): void => editor.current?.goTo(line ?? 1, column ?? 1);
   return (
     <div class="workbench">
-      <Card title={shown(path)} id="workbench" aside={isChanged ? <Chip tone="warn">changed</Chip> : null}>
-        {again !== null && form.from !== null && <From id={again} view={form.from} />}
+      <Card title={displayText(path)} id="workbench" aside={isChanged ? <Chip tone="warn">changed</Chip> : null}>
+        {again !== null && form.from !== null && <PrefillNotice id={again} view={form.from} />}
         {saved === null && error === null && <Loading what="the scenario" />}
         {saved !== null && (
-          <EditorPlace key={path} text={text ?? saved.text} onChange={setText} onReady={(ready) => (editor.current = ready)} />
+          <LazyEditor key={path} text={text ?? saved.text} onChange={setText} onReady={(ready) => (editor.current = ready)} />
         )}
-        {plan?.ok === false && <Problems problems={plan.problems} command={plan.command} onGoTo={onGoTo} />}
+        {plan?.ok === false && <ProblemList problems={plan.problems} command={plan.command} onGoTo={onGoTo} />}
         <LoadFields plan={plan} load={form.load} onLoad={form.setLoad} />
-        <Values plan={plan} variables={variables} onVariables={form.setVariables} />
-        <MachinesForm machines={form.machines} nodes={nodes} onMachines={form.setMachines} onNodes={form.setNodes} />
-        {plan?.ok === true && plan.machines !== null && <Refusals problems={plan.machines.problems} />}
+        <VariablesForm plan={plan} variables={variables} onVariables={form.setVariables} />
+        <InstancesForm machines={form.machines} nodes={nodes} onMachines={form.setMachines} onNodes={form.setNodes} />
+        {plan?.ok === true && plan.machines !== null && <LaunchProblems problems={plan.machines.problems} />}
         <div class="buttons">
           <button type="button" disabled={!canStart || isBusy || !isChanged} onClick={() => void act(() => save(known))}>
             Save
@@ -266,14 +266,14 @@ function Workbench({ path, again, isMade, onSaved }: WorkbenchInit) {
         <p class="dim" aria-live="polite">
           {isWritten && !isChanged && (
             <>
-              Saved to <code>{shown(path)}</code>
+              Saved to <code>{displayText(path)}</code>
             </>
           )}
         </p>
-        {[error, planError, form.error].map((problem, index) => problem !== null && <Trouble key={index} error={problem} />)}
-        {error instanceof ApiProblem && error.code === 'QUILT_CONSOLE_CHANGED' && (
+        {[error, planError, form.error].map((problem, index) => problem !== null && <ErrorNotice key={index} error={problem} />)}
+        {error instanceof ApiError && error.code === 'QUILT_CONSOLE_CHANGED' && (
           <div class="buttons">
-            <button type="button" disabled={isBusy} onClick={() => void act(readAgain)}>
+            <button type="button" disabled={isBusy} onClick={() => void act(reload)}>
               Reload
             </button>
             <button type="button" class="danger" disabled={isBusy} onClick={() => void act(() => save(null))}>
@@ -283,21 +283,21 @@ function Workbench({ path, again, isMade, onSaved }: WorkbenchInit) {
           </div>
         )}
       </Card>
-      {plan?.ok === true && <Plan plan={plan} />}
+      {plan?.ok === true && <PlanCard plan={plan} />}
     </div>
   );
 }
 
 /** Names the run that the form values come from, and lists the arguments that the form cannot show. */
-function From({ id, view: { isChanged, more } }: { id: string; view: AgainView }) {
+function PrefillNotice({ id, view: { isChanged, more } }: { id: string; view: RerunView }) {
   return (
     <p class={`notice ${isChanged ? 'warn' : 'calm'}`}>
-      Filled in from the run <a href={`#/runs/${encodeURIComponent(id)}`}>{shown(id)}</a>.
+      Filled in from the run <a href={`#/runs/${encodeURIComponent(id)}`}>{displayText(id)}</a>.
       {isChanged && ' The scenario has changed since that run.'}
       {more.length > 0 && (
         <>
           {' '}
-          Not shown here, but kept by “Again” in the list of runs: <code>{shown(more.join(' '))}</code>
+          Not shown here, but kept by “Again” in the list of runs: <code>{displayText(more.join(' '))}</code>
         </>
       )}
     </p>

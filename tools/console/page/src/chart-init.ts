@@ -1,6 +1,6 @@
 // The definition of a chart: its title and its lines, which read their data at draw time.
 
-export interface Line {
+export interface ChartSeries {
   readonly label: string;
   /** Name of the color's CSS variable, without the leading dashes. */
   readonly tone: string;
@@ -9,9 +9,9 @@ export interface Line {
   readonly isFilled?: boolean;
 }
 
-export interface ChartInit {
+export interface ChartSpec {
   readonly title: string;
-  readonly lines: readonly Line[];
+  readonly lines: readonly ChartSeries[];
   readonly format: (value: number) => string;
   readonly range?: readonly [number, number];
   /** A threshold, drawn as a horizontal line. */

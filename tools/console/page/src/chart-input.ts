@@ -3,15 +3,15 @@
 
 import { chartWindow } from './model.ts';
 
-const PAN_SHARE = 0.1;
+const PAN_FRACTION = 0.1;
 const ZOOM = 0.7;
 
-const spanMs = (): number => chartWindow.stretch.toMs - chartWindow.stretch.fromMs;
+const spanMs = (): number => chartWindow.range.toMs - chartWindow.range.fromMs;
 
 /** Handles a key, and returns false if it is not a chart key. */
-export function chartKey(key: string): boolean {
-  if (key === 'ArrowLeft') chartWindow.pan(-spanMs() * PAN_SHARE);
-  else if (key === 'ArrowRight') chartWindow.pan(spanMs() * PAN_SHARE);
+export function handleChartKey(key: string): boolean {
+  if (key === 'ArrowLeft') chartWindow.pan(-spanMs() * PAN_FRACTION);
+  else if (key === 'ArrowRight') chartWindow.pan(spanMs() * PAN_FRACTION);
   else if (key === '+' || key === '=') chartWindow.zoom(ZOOM, 0.5);
   else if (key === '-') chartWindow.zoom(1 / ZOOM, 0.5);
   else if (key === 'Home') chartWindow.show(null);

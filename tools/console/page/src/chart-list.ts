@@ -1,31 +1,40 @@
 // Selects the charts of a run: load, arrivals and failures, the latency of the selected metric, and loss, jitter and
 // MOS if the run has them. Metrics are classified by their names.
 
-import type { ChartInit, Line } from './chart-init.ts';
-import { ALL, type CauseSeries, causeKey, type History, loadKey, type MetricColumn, type MetricSeries, metricKey } from './history.ts';
+import type { ChartSeries, ChartSpec } from './chart-init.ts';
+import {
+  ALL_GROUPS_KEY,
+  type CauseSeries,
+  causeKey,
+  loadKey,
+  type MetricColumn,
+  type MetricSeries,
+  metricKey,
+  type TimelineStore,
+} from './history.ts';
 import { formatCount, formatMs, formatShare } from './text.ts';
-import { sumOf } from './thin.ts';
+import { sumHistoryColumns } from './thin.ts';
 
-export const tones = ['series-1', 'series-2', 'series-3', 'series-4', 'series-5'];
+export const seriesColors = ['series-1', 'series-2', 'series-3', 'series-4', 'series-5'];
 
-const groupsOf = (history: History, group: string): string[] => (group === ALL ? history.groups : [group]);
+const groupsOf = (history: TimelineStore, group: string): string[] => (group === ALL_GROUPS_KEY ? history.groups : [group]);
 
 function sumLine(
-  history: History,
+  history: TimelineStore,
   group: string,
   column: 'owned' | 'active' | 'started' | 'failed' | 'planned',
   isPerS: boolean,
-): Line['read'] {
+): ChartSeries['read'] {
   return () => {
     const columns = groupsOf(history, group).map((name) => history.column(loadKey(name, column)));
-    const sum = columns.length === 1 && !isPerS ? (columns[0] ?? null) : sumOf(columns, history.length);
+    const sum = columns.length === 1 && !isPerS ? (columns[0] ?? null) : sumHistoryColumns(columns, history.length);
     if (sum === null || !isPerS || history.stepMs === 1000) return sum;
     return sum.map((value) => (value * 1000) / history.stepMs);
   };
 }
 
-export function loadCharts(history: History, group: string): ChartInit[] {
-  const sum = (column: Parameters<typeof sumLine>[2], isPerS = false): Line['read'] => sumLine(history, group, column, isPerS);
+export function loadCharts(history: TimelineStore, group: string): ChartSpec[] {
+  const sum = (column: Parameters<typeof sumLine>[2], isPerS = false): ChartSeries['read'] => sumLine(history, group, column, isPerS);
   const joins = history.metrics.filter(({ metric, kind }) => /join/.test(metric) && kind !== 'rate');
   const joinNames = [...new Set(joins.map(({ metric }) => metric))].slice(0, 2);
   return [
@@ -45,9 +54,9 @@ export function loadCharts(history: History, group: string): ChartInit[] {
       lines: [
         { label: 'started', tone: 'series-1', isFilled: true, read: sum('started', true) },
         ...joinNames.map(
-          (metric, index): Line => ({
+          (metric, index): ChartSeries => ({
             label: metric === 'ep_join_duration' ? 'joined' : metric,
-            tone: tones[index + 1] ?? 'dim',
+            tone: seriesColors[index + 1] ?? 'dim',
             read: metricSum(history, metric, group),
           }),
         ),
@@ -65,10 +74,10 @@ export function loadCharts(history: History, group: string): ChartInit[] {
 const CAUSES_SHOWN = 5;
 
 /** Returns the most frequent error causes of a group. Causes of the load generator are labeled as such. */
-export function commonCauses(history: History, group: string): { label: string; parts: CauseSeries[] }[] {
+export function commonCauses(history: TimelineStore, group: string): { label: string; parts: CauseSeries[] }[] {
   const byLabel = new Map<string, { label: string; parts: CauseSeries[]; sum: number }>();
   for (const series of history.causes) {
-    if (group !== ALL && series.group !== group) continue;
+    if (group !== ALL_GROUPS_KEY && series.group !== group) continue;
     const label = series.side === 'generator' ? `generator: ${series.cause}` : series.cause;
     const known = byLabel.get(label) ?? { label, parts: [], sum: 0 };
     known.parts.push(series);
@@ -80,13 +89,13 @@ export function commonCauses(history: History, group: string): { label: string; 
   return common.sort((left, right) => (left.label < right.label ? -1 : 1));
 }
 
-function causeChart(history: History, group: string): ChartInit[] {
+function causeChart(history: TimelineStore, group: string): ChartSpec[] {
   const lines = commonCauses(history, group).map(
-    ({ label, parts }, index): Line => ({
+    ({ label, parts }, index): ChartSeries => ({
       label,
-      tone: tones[index] ?? 'dim',
+      tone: seriesColors[index] ?? 'dim',
       read: () =>
-        sumOf(
+        sumHistoryColumns(
           parts.map((series) => history.column(causeKey(series))),
           history.length,
         ),
@@ -95,22 +104,22 @@ function causeChart(history: History, group: string): ChartInit[] {
   return lines.length === 0 ? [] : [{ title: 'Errors per second by cause', format: formatCount, lines }];
 }
 
-function metricSum(history: History, metric: string, group: string): Line['read'] {
+function metricSum(history: TimelineStore, metric: string, group: string): ChartSeries['read'] {
   return () =>
-    sumOf(
+    sumHistoryColumns(
       seriesFor(history, metric, group).map((series) => history.column(metricKey(metric, series.group, 'perS'))),
       history.length,
     );
 }
 
-const seriesFor = (history: History, metric: string, group: string): MetricSeries[] =>
-  history.metrics.filter((series) => series.metric === metric && (group === ALL || series.group === group));
+const seriesFor = (history: TimelineStore, metric: string, group: string): MetricSeries[] =>
+  history.metrics.filter((series) => series.metric === metric && (group === ALL_GROUPS_KEY || series.group === group));
 
 /** Percentiles and ratios cannot be summed, so the values for all groups come from the swarm, which computes them from all samples. */
-function figure(history: History, metric: string, group: string, column: MetricColumn): Line['read'] {
+function statisticReader(history: TimelineStore, metric: string, group: string, column: MetricColumn): ChartSeries['read'] {
   return () => {
     const series = seriesFor(history, metric, group);
-    const of = group !== ALL || series.length > 1 ? group : series[0]?.group;
+    const of = group !== ALL_GROUPS_KEY || series.length > 1 ? group : series[0]?.group;
     return of === undefined ? null : history.column(metricKey(metric, of, column));
   };
 }
@@ -118,11 +127,11 @@ function figure(history: History, metric: string, group: string, column: MetricC
 const isMedia = /mos|jitter|lost|loss|plc|conceal/i;
 
 /** Returns the trends that are shown as latencies, in order of arrival. */
-export const latencyMetrics = (history: History): string[] => [
+export const latencyMetrics = (history: TimelineStore): string[] => [
   ...new Set(history.metrics.filter(({ metric, kind }) => kind === 'trend' && !isMedia.test(metric)).map(({ metric }) => metric)),
 ];
 
-export function latencyChart(history: History, metric: string, group: string, limit: number | undefined): ChartInit {
+export function latencyChart(history: TimelineStore, metric: string, group: string, limit: number | undefined): ChartSpec {
   // The last line is drawn on top.
   const columns = ['max', 'p99', 'p95', 'p50'] as const;
   return {
@@ -130,31 +139,35 @@ export function latencyChart(history: History, metric: string, group: string, li
     format: formatMs,
     ...(limit === undefined ? {} : { limit }),
     lines: columns.map(
-      (column, index): Line => ({ label: column, tone: `latency-${columns.length - index}`, read: figure(history, metric, group, column) }),
+      (column, index): ChartSeries => ({
+        label: column,
+        tone: `latency-${columns.length - index}`,
+        read: statisticReader(history, metric, group, column),
+      }),
     ),
   };
 }
 
 /** Returns one chart per media quality metric. */
-export function mediaCharts(history: History, group: string): ChartInit[] {
+export function mediaCharts(history: TimelineStore, group: string): ChartSpec[] {
   const names = [...new Set(history.metrics.filter(({ metric }) => isMedia.test(metric)).map(({ metric }) => metric))];
-  return names.slice(0, 6).map((metric): ChartInit => {
+  return names.slice(0, 6).map((metric): ChartSpec => {
     const kind = history.metrics.find((series) => series.metric === metric)?.kind;
     if (/mos/i.test(metric)) {
-      const isMany = group === ALL && seriesFor(history, metric, ALL).length > 1;
-      const worst: Line = { label: 'worst group', tone: 'warn', read: lowest(history, metric, group) };
+      const isMany = group === ALL_GROUPS_KEY && seriesFor(history, metric, ALL_GROUPS_KEY).length > 1;
+      const worst: ChartSeries = { label: 'worst group', tone: 'warn', read: lowest(history, metric, group) };
       return {
         title: `${metric}, median`,
         format: (value) => value.toFixed(2),
         range: [1, 5],
-        lines: [...(isMany ? [worst] : []), { label: 'median', tone: 'series-2', read: figure(history, metric, group, 'p50') }],
+        lines: [...(isMany ? [worst] : []), { label: 'median', tone: 'series-2', read: statisticReader(history, metric, group, 'p50') }],
       };
     }
     if (kind === 'rate')
       return {
         title: metric,
         format: formatShare,
-        lines: [{ label: 'ratio', tone: 'series-4', isFilled: true, read: figure(history, metric, group, 'share') }],
+        lines: [{ label: 'ratio', tone: 'series-4', isFilled: true, read: statisticReader(history, metric, group, 'share') }],
       };
     if (kind === 'counter')
       return {
@@ -162,8 +175,8 @@ export function mediaCharts(history: History, group: string): ChartInit[] {
         format: formatCount,
         lines: [{ label: 'per second', tone: 'series-4', read: metricSum(history, metric, group) }],
       };
-    const p50 = figure(history, metric, group, 'p50');
-    const p95 = figure(history, metric, group, 'p95');
+    const p50 = statisticReader(history, metric, group, 'p50');
+    const p95 = statisticReader(history, metric, group, 'p95');
     return {
       title: metric,
       format: formatMs,
@@ -176,7 +189,7 @@ export function mediaCharts(history: History, group: string): ChartInit[] {
 }
 
 /** Returns the lowest median over all groups, which for MOS is the worst. */
-function lowest(history: History, metric: string, group: string): Line['read'] {
+function lowest(history: TimelineStore, metric: string, group: string): ChartSeries['read'] {
   return () => {
     const least = new Float32Array(history.length).fill(Number.NaN);
     for (const series of seriesFor(history, metric, group))

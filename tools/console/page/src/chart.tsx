@@ -4,28 +4,28 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
-import { type ChartInit, type Line, valueScale } from './chart-init.ts';
-import { chartKey, listenToPointer } from './chart-input.ts';
-import { type Box, paintMarks } from './mark-paint.ts';
-import { kindNames, marksAt } from './marks.ts';
+import { type ChartSeries, type ChartSpec, valueScale } from './chart-init.ts';
+import { handleChartKey, listenToPointer } from './chart-input.ts';
+import { type PlotBox, paintAnnotations } from './mark-paint.ts';
+import { annotationsAt, kindNames } from './marks.ts';
 import { chartWindow, currentMarks, history } from './model.ts';
-import { keepDrawn } from './picture.ts';
-import { cut, formatClock, shown } from './text.ts';
-import { tone } from './theme.ts';
-import { thin } from './thin.ts';
+import { observeAndRedraw } from './picture.ts';
+import { displayText, formatClock, truncateText } from './text.ts';
+import { themeColor } from './theme.ts';
+import { downsampleColumns } from './thin.ts';
 
 const HEIGHT = 168;
 /** The pointer selects annotations within this distance. */
 const NEAR_PX = 4;
-const MARKS_TOLD = 3;
+const ANNOTATIONS_SHOWN = 3;
 export const GUTTER = 58;
 export const PADDING_RIGHT = 24;
 const TIME_STEPS_MS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800].map((seconds) => seconds * 1000);
 
-function axes(format: ChartInit['format']): uPlot.Axis[] {
+function axes(format: ChartSpec['format']): uPlot.Axis[] {
   const common: uPlot.Axis = {
-    stroke: () => tone('dim'),
-    grid: { stroke: () => tone('grid'), width: 1 },
+    stroke: () => themeColor('dim'),
+    grid: { stroke: () => themeColor('grid'), width: 1 },
     ticks: { show: false },
     font: '11px system-ui, sans-serif',
   };
@@ -36,12 +36,12 @@ function axes(format: ChartInit['format']): uPlot.Axis[] {
 }
 
 function optionsOf(
-  { lines, format, range, limit }: ChartInit,
+  { lines, format, range, limit }: ChartSpec,
   width: number,
   onCursor: (plot: uPlot) => void,
   onScale: (isLimitOffScale: boolean) => void,
 ): uPlot.Options {
-  const box = ({ bbox }: uPlot): Box => bbox;
+  const box = ({ bbox }: uPlot): PlotBox => bbox;
   return {
     width,
     height: HEIGHT,
@@ -49,7 +49,7 @@ function optionsOf(
     legend: { show: false },
     cursor: { sync: { key: 'run', setSeries: false, scales: ['x', null] }, drag: { x: false, y: false }, y: false, points: { size: 6 } },
     scales: {
-      x: { time: false, range: () => [chartWindow.stretch.fromMs, chartWindow.stretch.toMs] },
+      x: { time: false, range: () => [chartWindow.range.fromMs, chartWindow.range.toMs] },
       y: {
         range: (_plot, _low, high) => {
           if (range !== undefined) return [range[0], range[1]];
@@ -65,11 +65,11 @@ function optionsOf(
       ...lines.map(
         ({ label, tone: name, isDashed, isFilled }): uPlot.Series => ({
           label,
-          stroke: () => tone(name),
+          stroke: () => themeColor(name),
           // Wider lines take three times as long to draw without a GPU.
           width: 1,
           ...(isDashed ? { dash: [5, 4] } : {}),
-          ...(isFilled ? { fill: () => `${tone(name)}1f` } : {}),
+          ...(isFilled ? { fill: () => `${themeColor(name)}1f` } : {}),
           points: { show: false },
         }),
       ),
@@ -77,10 +77,10 @@ function optionsOf(
     hooks: {
       draw: [
         (plot) => {
-          const { fromMs, toMs } = chartWindow.stretch;
-          paintMarks(plot.ctx, box(plot), fromMs, toMs, uPlot.pxRatio);
+          const { fromMs, toMs } = chartWindow.range;
+          paintAnnotations(plot.ctx, box(plot), fromMs, toMs, uPlot.pxRatio);
           if (limit === undefined || limit > (plot.scales.y?.max ?? 0)) return;
-          plot.ctx.fillStyle = tone('bad');
+          plot.ctx.fillStyle = themeColor('bad');
           plot.ctx.fillRect(plot.bbox.left, plot.valToPos(limit, 'y', true), plot.bbox.width, uPlot.pxRatio);
         },
       ],
@@ -90,10 +90,10 @@ function optionsOf(
 }
 
 /** Returns the points of the visible range in uPlot's format. */
-function dataOf(lines: readonly Line[], points: number): uPlot.AlignedData {
-  const { fromMs, toMs } = chartWindow.stretch;
+function dataOf(lines: readonly ChartSeries[], points: number): uPlot.AlignedData {
+  const { fromMs, toMs } = chartWindow.range;
   const from = Math.max(0, history.indexAt(fromMs));
-  const { x, columns } = thin(
+  const { x, columns } = downsampleColumns(
     history.times,
     lines.map(({ read }) => read()),
     from,
@@ -106,16 +106,18 @@ function dataOf(lines: readonly Line[], points: number): uPlot.AlignedData {
 /** Returns the time and, for the chart under the pointer, the annotations at that time. */
 function momentText(plot: uPlot, atMs: number): string {
   if (!plot.over.matches(':hover')) return formatClock(atMs);
-  const { fromMs, toMs } = chartWindow.stretch;
+  const { fromMs, toMs } = chartWindow.range;
   const nearMs = ((toMs - fromMs) / Math.max(1, plot.over.clientWidth)) * NEAR_PX;
-  const marks = marksAt(currentMarks(), atMs, nearMs);
-  const told = marks.slice(0, MARKS_TOLD).map(({ kind, text }) => `${kindNames[kind]}: ${shown(cut(text, 80) ?? text)}`);
-  if (marks.length > MARKS_TOLD) told.push(`${marks.length - MARKS_TOLD} more`);
-  return [formatClock(atMs), ...told].join(' · ');
+  const marks = annotationsAt(currentMarks(), atMs, nearMs);
+  const labels = marks
+    .slice(0, ANNOTATIONS_SHOWN)
+    .map(({ kind, text }) => `${kindNames[kind]}: ${displayText(truncateText(text, 80) ?? text)}`);
+  if (marks.length > ANNOTATIONS_SHOWN) labels.push(`${marks.length - ANNOTATIONS_SHOWN} more`);
+  return [formatClock(atMs), ...labels].join(' · ');
 }
 
-export function Chart(init: ChartInit) {
-  const place = useRef<HTMLDivElement>(null);
+export function Chart(init: ChartSpec) {
+  const container = useRef<HTMLDivElement>(null);
   const values = useRef<HTMLDListElement>(null);
   const moment = useRef<HTMLElement>(null);
   const [isLimitOffScale, setLimitOffScale] = useState(false);
@@ -125,7 +127,7 @@ export function Chart(init: ChartInit) {
 
   // Recreate the plot only when its set of lines changes. The data is read through `current`.
   useEffect(() => {
-    const at = place.current;
+    const at = container.current;
     if (at === null) return;
     const showValues = (plot: uPlot): void => {
       if (chartWindow.isMoving) return;
@@ -145,14 +147,14 @@ export function Chart(init: ChartInit) {
     );
     const stopPointer = listenToPointer(plot.over);
     let drawnWidth = at.clientWidth;
-    const kept = keepDrawn(at, {
+    const kept = observeAndRedraw(at, {
       draw(width) {
         if (width !== drawnWidth) plot.setSize({ width, height: HEIGHT });
         drawnWidth = width;
         plot.setData(dataOf(current.current.lines, chartWindow.isMoving ? width / 2 : width * 2));
         showValues(plot);
       },
-      look: () => plot.redraw(false, true),
+      onThemeChange: () => plot.redraw(false, true),
     });
     return () => {
       stopPointer();
@@ -162,18 +164,18 @@ export function Chart(init: ChartInit) {
   }, [shape]);
 
   const onKeyDown = (event: KeyboardEvent): void => {
-    if (!event.ctrlKey && !event.metaKey && chartKey(event.key)) event.preventDefault();
+    if (!event.ctrlKey && !event.metaKey && handleChartKey(event.key)) event.preventDefault();
   };
   return (
     <figure class="chart card">
       <figcaption>
         <h3>
-          {shown(init.title)} <small ref={moment} />
+          {displayText(init.title)} <small ref={moment} />
         </h3>
         <dl class="values" ref={values}>
           {init.lines.map(({ label, tone: name }) => (
             <div key={label}>
-              <dt class={`key tone-${name}`}>{shown(label)}</dt>
+              <dt class={`key tone-${name}`}>{displayText(label)}</dt>
               <dd>–</dd>
             </div>
           ))}
@@ -181,11 +183,11 @@ export function Chart(init: ChartInit) {
       </figcaption>
       <div
         class="plot"
-        ref={place}
+        ref={container}
         tabIndex={0}
         role="group"
         aria-roledescription="chart"
-        aria-label={`${shown(init.title)}; arrow keys pan, plus and minus zoom, End follows the run`}
+        aria-label={`${displayText(init.title)}; arrow keys pan, plus and minus zoom, End follows the run`}
         onKeyDown={onKeyDown}
       />
       {init.limit !== undefined && (
@@ -202,30 +204,30 @@ export function Chart(init: ChartInit) {
 const ROWS = 24;
 
 /** The visible range as a table, rendered only when expanded. */
-function ChartTable({ title, lines, format }: ChartInit) {
+function ChartTable({ title, lines, format }: ChartSpec) {
   const [isOpen, setOpen] = useState(false);
   return (
     <details class="table-behind" onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>
-        Table<span class="hidden"> of {shown(title)}</span>
+        Table<span class="hidden"> of {displayText(title)}</span>
       </summary>
       {isOpen && <Rows title={title} lines={lines} format={format} />}
     </details>
   );
 }
 
-function Rows({ title, lines, format }: ChartInit) {
+function Rows({ title, lines, format }: ChartSpec) {
   const [first, ...columns] = dataOf(lines, ROWS);
   return (
     <div class="scroll">
       <table>
-        <caption class="hidden">{shown(title)}</caption>
+        <caption class="hidden">{displayText(title)}</caption>
         <thead>
           <tr>
             <th scope="col">Time</th>
             {lines.map(({ label }) => (
               <th scope="col" key={label} class="number">
-                {shown(label)}
+                {displayText(label)}
               </th>
             ))}
           </tr>

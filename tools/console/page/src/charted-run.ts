@@ -3,18 +3,18 @@
 // so only one run is charted.
 
 import type { Summary } from '../../../../node/report/summary-types.ts';
-import type { RunBySecond, TimelineMessage } from '../../protocol.ts';
-import { History } from './history.ts';
-import { type Mark, marksOf, type Standing } from './marks.ts';
+import type { RunTimeline, TimelineMessage } from '../../protocol.ts';
+import { TimelineStore } from './history.ts';
+import { annotationsOf, type RunAnnotation, type ThresholdSnapshot } from './marks.ts';
 import { ChartWindow } from './window.ts';
 
 export interface ChartedRun {
-  readonly history: History;
+  readonly history: TimelineStore;
   readonly window: ChartWindow;
-  marks: readonly Mark[];
+  marks: readonly RunAnnotation[];
 }
 
-const createChartedRun = (): ChartedRun => ({ history: new History(), window: new ChartWindow(), marks: [] });
+const createChartedRun = (): ChartedRun => ({ history: new TimelineStore(), window: new ChartWindow(), marks: [] });
 
 export const watchedRun = createChartedRun();
 
@@ -22,7 +22,7 @@ let charted = watchedRun;
 export let history = watchedRun.history;
 export let chartWindow = watchedRun.window;
 
-export const currentMarks = (): readonly Mark[] => charted.marks;
+export const currentMarks = (): readonly RunAnnotation[] => charted.marks;
 
 export function chartRun(run: ChartedRun): void {
   charted = run;
@@ -31,19 +31,22 @@ export function chartRun(run: ChartedRun): void {
 }
 
 /** Merges a timeline message into a run. */
-export function extend({ history: points, window }: ChartedRun, message: TimelineMessage): void {
+export function applyTimeline({ history: points, window }: ChartedRun, message: TimelineMessage): void {
   points.apply(message);
   const { times } = points;
   window.extend(times[0] ?? 0, times[times.length - 1] ?? 0);
 }
 
 /** Returns the final state of the thresholds. */
-export const lastStanding = ({ thresholds, run }: Pick<Summary, 'thresholds' | 'run'>): Standing => ({ thresholds, atMs: run.durationMs });
+export const finalThresholdState = ({ thresholds, run }: Pick<Summary, 'thresholds' | 'run'>): ThresholdSnapshot => ({
+  thresholds,
+  atMs: run.durationMs,
+});
 
 /** Returns the chart data of a finished run. */
-export function storedRun(stored: RunBySecond, summary: Summary): ChartedRun {
+export function createStoredChartedRun(stored: RunTimeline, summary: Summary): ChartedRun {
   const run = createChartedRun();
-  extend(run, { type: 'timeline', isWhole: true, ...stored });
-  run.marks = marksOf(summary.events, lastStanding(summary));
+  applyTimeline(run, { type: 'timeline', isWhole: true, ...stored });
+  run.marks = annotationsOf(summary.events, finalThresholdState(summary));
   return run;
 }

@@ -5,11 +5,11 @@ import type { ThresholdResult } from '../../../../node/report/summary-types.ts';
 import { Chart } from './chart.tsx';
 import { commonCauses, latencyChart, latencyMetrics, loadCharts, mediaCharts } from './chart-list.ts';
 import { HeatChart } from './heat-map.tsx';
-import { ALL } from './history.ts';
+import { ALL_GROUPS_KEY } from './history.ts';
 import { hostCharts, hostNames } from './host-charts.ts';
-import { MarkLegend } from './mark-legend.tsx';
+import { AnnotationLegend } from './mark-legend.tsx';
 import { chartWindow, history } from './model.ts';
-import { formatClock, shown } from './text.ts';
+import { displayText, formatClock } from './text.ts';
 import { throughputCharts } from './throughput-chart.ts';
 
 const spans: ReadonlyArray<readonly [name: string, ms: number | null]> = [
@@ -38,7 +38,7 @@ function useWindow(): void {
       const { spanMs, isFollowing } = chartWindow;
       const names = `${choices()} ${hostsShape()}`;
       // The displayed time changes while the user pans, but not while the chart follows the run.
-      show(`${spanMs} ${isFollowing} ${names} ${isFollowing ? '' : Math.round(chartWindow.stretch.toMs / 1000)}`);
+      show(`${spanMs} ${isFollowing} ${names} ${isFollowing ? '' : Math.round(chartWindow.range.toMs / 1000)}`);
     };
     listener();
     return chartWindow.listen(listener);
@@ -50,10 +50,10 @@ function Choice(props: { label: string; value: string; all?: string; names: read
     <label class="choice">
       <span>{props.label}</span>
       <select value={props.value} onChange={(event) => props.onChoose(event.currentTarget.value)}>
-        {props.all !== undefined && <option value={ALL}>{props.all}</option>}
+        {props.all !== undefined && <option value={ALL_GROUPS_KEY}>{props.all}</option>}
         {props.names.map((name) => (
           <option value={name} key={name}>
-            {shown(name)}
+            {displayText(name)}
           </option>
         ))}
       </select>
@@ -65,7 +65,7 @@ function Choice(props: { label: string; value: string; all?: string; names: read
 function limitOf(thresholds: readonly ThresholdResult[], metric: string, group: string): number | undefined {
   const limits = thresholds
     .filter(({ selector, unit, expression }) => unit === 'ms' && /^p\(|^max|^med/.test(expression) && selector.split('{')[0] === metric)
-    .filter(({ selector }) => group === ALL || !selector.includes('{') || selector.includes(`group:${group}`))
+    .filter(({ selector }) => group === ALL_GROUPS_KEY || !selector.includes('{') || selector.includes(`group:${group}`))
     .map(({ limit }) => limit);
   return limits.length === 0 ? undefined : Math.min(...limits);
 }
@@ -74,7 +74,7 @@ function limitOf(thresholds: readonly ThresholdResult[], metric: string, group: 
  * Returns the candidates for the default latency metric: those with a threshold, then the main latencies of the
  * endpoint types, then the join duration.
  */
-const likely = (thresholds: readonly ThresholdResult[]): string[] => [
+const preferredMetrics = (thresholds: readonly ThresholdResult[]): string[] => [
   ...thresholds.filter(({ unit }) => unit === 'ms').map(({ selector }) => selector.split('{')[0] ?? ''),
   ...history.heatMetrics.filter((name) => !name.startsWith('ep_')),
   ...history.heatMetrics,
@@ -86,9 +86,9 @@ const hostsShape = (): string =>
   history.hosts.length === 0 ? '' : `${history.hosts.length} ${Math.floor(history.version / HOST_CHOICE_VERSIONS)}`;
 
 function HostCharts() {
-  const [chosen, setChosen] = useState<string>(ALL);
+  const [chosen, setChosen] = useState<string>(ALL_GROUPS_KEY);
   const names = hostNames(history);
-  const host = names.includes(chosen) ? chosen : ALL;
+  const host = names.includes(chosen) ? chosen : ALL_GROUPS_KEY;
   const charts = useMemo(() => hostCharts(history, host), [history, host, hostsShape()]);
   if (names.length === 0) return null;
   return (
@@ -107,10 +107,10 @@ function HostCharts() {
 
 export function Charts({ thresholds }: { thresholds: readonly ThresholdResult[] }) {
   useWindow();
-  const [group, setGroup] = useState<string>(ALL);
+  const [group, setGroup] = useState<string>(ALL_GROUPS_KEY);
   const [metric, setMetric] = useState('');
   const names = latencyMetrics(history);
-  const chosen = [metric, ...likely(thresholds)].find((name) => names.includes(name)) ?? names[0] ?? '';
+  const chosen = [metric, ...preferredMetrics(thresholds)].find((name) => names.includes(name)) ?? names[0] ?? '';
   const limit = limitOf(thresholds, chosen, group);
   const shape = `${group}|${chosen}|${limit}|${choices()}`;
   // `shape` covers everything that determines the set of charts.
@@ -140,11 +140,11 @@ export function Charts({ thresholds }: { thresholds: readonly ThresholdResult[] 
           ))}
         </fieldset>
         <button type="button" disabled={isFollowing} onClick={() => chartWindow.follow()}>
-          {isFollowing ? 'Following' : `Follow (now at ${formatClock(chartWindow.stretch.toMs)})`}
+          {isFollowing ? 'Following' : `Follow (now at ${formatClock(chartWindow.range.toMs)})`}
         </button>
         <Choice label="Group" value={group} all="all groups" names={history.groups} onChoose={setGroup} />
         {names.length > 0 && <Choice label="Latency" value={chosen} names={names} onChoose={setMetric} />}
-        <MarkLegend />
+        <AnnotationLegend />
       </div>
       <div class="chart-grid">
         {[...lists.throughput, ...lists.latency, ...lists.load].map((chart) => (

@@ -4,13 +4,13 @@
 import { metricComparison, requestComparison, runComparison } from '../../../../node/report/view/comparison.ts';
 import { planWarning, type StoredSummary } from '../../../../node/report/view/run-pairs.ts';
 import { TableCard } from './grid.tsx';
-import { shown } from './text.ts';
+import { displayText } from './text.ts';
 
 const TONE_LABELS = { good: 'better', bad: 'worse' } as const;
 
-const RunLink = ({ id }: { id: string }) => <a href={`#/runs/${encodeURIComponent(id)}`}>{shown(id)}</a>;
+const RunLink = ({ id }: { id: string }) => <a href={`#/runs/${encodeURIComponent(id)}`}>{displayText(id)}</a>;
 
-export function Compared({ runs: [older, newer] }: { runs: readonly [StoredSummary, StoredSummary] }) {
+export function RunComparison({ runs: [older, newer] }: { runs: readonly [StoredSummary, StoredSummary] }) {
   const [first, second] = [older.summary, newer.summary];
   const warning = planWarning(first, second);
   const headers = { first: <RunLink id={older.id} />, second: <RunLink id={newer.id} /> };

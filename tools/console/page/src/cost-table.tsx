@@ -3,7 +3,7 @@
 
 import type { CostView, ProblemView } from '../../protocol.ts';
 import { Grid } from './grid.tsx';
-import { Text } from './parts.tsx';
+import { UntrustedText } from './parts.tsx';
 import { formatClock, formatCount, formatUsd } from './text.ts';
 
 export function CostTable({ cost }: { cost: CostView }) {
@@ -32,14 +32,14 @@ export function CostTable({ cost }: { cost: CostView }) {
       </p>
       {missing.map((what) => (
         <p key={what} class="warn">
-          Unknown: <Text text={what} max={200} />
+          Unknown: <UntrustedText text={what} max={200} />
         </p>
       ))}
       <Grid caption="Cost by provider" head={['Provider', 'Count', 'Total', 'Machines', 'Addresses', 'Traffic']} rows={rows} />
       {!isFree &&
         notes.map((note) => (
           <p key={note} class="dim note">
-            <Text text={note} max={60} />
+            <UntrustedText text={note} max={60} />
           </p>
         ))}
     </div>
@@ -47,16 +47,16 @@ export function CostTable({ cost }: { cost: CostView }) {
 }
 
 /** Lists the reasons why `launch` would reject the request. */
-export function Refusals({ problems }: { problems: readonly ProblemView[] }) {
+export function LaunchProblems({ problems }: { problems: readonly ProblemView[] }) {
   if (problems.length === 0) return null;
   return (
     <ul class="troubles" aria-label="Why the launch would be rejected">
       {problems.map(({ code, message, hint }) => (
         <li key={`${code} ${message}`} class="bad">
-          <Text text={message} max={300} />
+          <UntrustedText text={message} max={300} />
           {hint !== null && (
             <p class="dim">
-              <Text text={hint} max={300} />
+              <UntrustedText text={hint} max={300} />
             </p>
           )}
         </li>

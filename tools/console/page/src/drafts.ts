@@ -1,10 +1,10 @@
 // Keeps unsaved scenario edits by path while the page is open, so that they survive switching scenarios or dropping a
 // file. Each draft remembers the version it is based on, to detect concurrent changes.
 
-import type { ReadScenario } from './api.ts';
+import type { VersionedScenario } from './api.ts';
 
 export interface Draft {
-  readonly saved: ReadScenario;
+  readonly saved: VersionedScenario;
   readonly text: string;
 }
 

@@ -6,7 +6,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 const hasFiles = (event: DragEvent): boolean => event.dataTransfer?.types.includes('Files') === true;
 
 /** Returns true while files are dragged over the page. With a null `onFiles`, drops are ignored. */
-export function useDropped(onFiles: ((files: readonly File[]) => void) | null): boolean {
+export function useFileDrop(onFiles: ((files: readonly File[]) => void) | null): boolean {
   const [isOver, setOver] = useState(false);
   const latest = useRef(onFiles);
   latest.current = onFiles;

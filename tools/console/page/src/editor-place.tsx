@@ -3,9 +3,9 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { api } from './api.ts';
 import type { Editor } from './editor.ts';
-import { Trouble } from './parts.tsx';
+import { ErrorNotice } from './parts.tsx';
 
-export function EditorPlace({
+export function LazyEditor({
   text,
   onChange,
   onReady,
@@ -14,7 +14,7 @@ export function EditorPlace({
   onChange: (text: string) => void;
   onReady: (editor: Editor | null) => void;
 }) {
-  const place = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
   const [error, setError] = useState<unknown>(null);
   // Create one editor per file. From then on, the editor owns the text.
   useEffect(() => {
@@ -22,8 +22,8 @@ export function EditorPlace({
     let isWanted = true;
     const begin = async (): Promise<void> => {
       const [{ createEditor }, schema] = await Promise.all([import('./editor.ts'), api.schema()]);
-      if (!isWanted || place.current === null) return;
-      editor = createEditor(place.current, schema, onChange);
+      if (!isWanted || container.current === null) return;
+      editor = createEditor(container.current, schema, onChange);
       editor.setText(text);
       onReady(editor);
     };
@@ -34,10 +34,10 @@ export function EditorPlace({
       editor?.destroy();
     };
   }, []);
-  if (error !== null) return <Trouble error={error} />;
+  if (error !== null) return <ErrorNotice error={error} />;
   return (
     <>
-      <div class="editor" ref={place} />
+      <div class="editor" ref={container} />
       <p class="dim keys">Tab leaves the editor; Ctrl ] indents, Ctrl Space shows completions.</p>
     </>
   );

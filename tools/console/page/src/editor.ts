@@ -11,8 +11,8 @@ import { EditorState, Transaction } from '@codemirror/state';
 import { drawSelection, EditorView, highlightActiveLine, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view';
 import { tags } from '@lezer/highlight';
 import type { ProblemView } from '../../protocol.ts';
-import { type Schema, wordsAt } from './schema-words.ts';
-import { shown } from './text.ts';
+import { type CompletionSchema, completionsAt } from './schema-words.ts';
+import { displayText } from './text.ts';
 
 export interface Editor {
   setText(text: string): void;
@@ -38,7 +38,7 @@ const theme = EditorView.theme({
   '.cm-diagnostic-error': { borderLeftColor: 'var(--bad)' },
 });
 
-const colours = HighlightStyle.define([
+const colors = HighlightStyle.define([
   { tag: [tags.propertyName, tags.definition(tags.propertyName)], color: 'var(--accent-text)' },
   { tag: tags.comment, color: 'var(--dim)', fontStyle: 'italic' },
   { tag: [tags.string, tags.content], color: 'var(--text)' },
@@ -46,10 +46,10 @@ const colours = HighlightStyle.define([
   { tag: [tags.punctuation, tags.separator], color: 'var(--dim)' },
 ]);
 
-function completion(schema: Schema): (context: CompletionContext) => CompletionResult | null {
+function completion(schema: CompletionSchema): (context: CompletionContext) => CompletionResult | null {
   return (context) => {
     const line = context.state.doc.lineAt(context.pos);
-    const { from, words } = wordsAt(schema, context.state.doc.toString(), line.number - 1, context.pos - line.from);
+    const { from, words } = completionsAt(schema, context.state.doc.toString(), line.number - 1, context.pos - line.from);
     if (words.length === 0 || (from === context.pos - line.from && !context.explicit)) return null;
     return {
       from: line.from + from,
@@ -68,11 +68,11 @@ function diagnostic(state: EditorState, { message, hint, line, column }: Problem
   const at = state.doc.line(Math.min(state.doc.lines, Math.max(1, line ?? 1)));
   const from = Math.min(at.to, at.from + Math.max(0, (column ?? 1) - 1));
   const rest = /^[^\s:,\]}]+/.exec(at.text.slice(from - at.from))?.[0].length ?? 0;
-  return { from, to: from + rest, severity: 'error', message: shown(hint === null ? message : `${message} — ${hint}`) };
+  return { from, to: from + rest, severity: 'error', message: displayText(hint === null ? message : `${message} — ${hint}`) };
 }
 
-export function createEditor(place: HTMLElement, schema: Schema, onChange: (text: string) => void): Editor {
-  const root = place.shadowRoot ?? place.attachShadow({ mode: 'open' });
+export function createEditor(container: HTMLElement, schema: CompletionSchema, onChange: (text: string) => void): Editor {
+  const root = container.shadowRoot ?? container.attachShadow({ mode: 'open' });
   const tabKeys = [
     { key: 'Mod-]', run: indentMore },
     { key: 'Mod-[', run: indentLess },
@@ -92,7 +92,7 @@ export function createEditor(place: HTMLElement, schema: Schema, onChange: (text
         bracketMatching(),
         highlightActiveLine(),
         yaml(),
-        syntaxHighlighting(colours),
+        syntaxHighlighting(colors),
         autocompletion({ override: [completion(schema)], icons: false }),
         keymap.of([...completionKeymap, ...tabKeys, ...defaultKeymap, ...historyKeymap]),
         EditorState.tabSize.of(2),

@@ -2,15 +2,15 @@
 // not be fetched in time, the notice explains where to find it.
 
 import { outcomeOf } from '../../../../node/report/view/outcome.ts';
-import type { Model } from './model.ts';
-import { Text } from './parts.tsx';
+import type { PageModel } from './model.ts';
+import { UntrustedText } from './parts.tsx';
 import { outcomeTone } from './report.tsx';
 import { isServedByNode } from './stand.ts';
 
-export const clockOf = (wallMs: number): string => new Date(wallMs).toLocaleTimeString();
+export const formatWallTime = (wallMs: number): string => new Date(wallMs).toLocaleTimeString();
 
-function Why(model: Model) {
-  const { line, live } = model;
+function EndExplanation(model: PageModel) {
+  const { connection, live } = model;
   if (isServedByNode(model))
     return (
       <span class="dim">
@@ -18,18 +18,18 @@ function Why(model: Model) {
         the machine that coordinated the run.
       </span>
     );
-  const heardWallMs = line.is === 'away' ? line.heardWallMs : null;
+  const heardWallMs = connection.is === 'away' ? connection.heardWallMs : null;
   if (heardWallMs === null || live === null) return null;
-  return <span class="dim">Its nodes have exited; the data below the report is from {clockOf(heardWallMs)}.</span>;
+  return <span class="dim">Its nodes have exited; the data below the report is from {formatWallTime(heardWallMs)}.</span>;
 }
 
-export function EndNote(model: Model) {
+export function EndNote(model: PageModel) {
   const { report, live } = model;
   if (report === null) {
     return (
       <p class="notice warn" role="alert">
         The run is over, and its nodes exited before the report could be fetched. The page shows the last known state
-        {live === null ? '' : ` at ${clockOf(live.atWallMs)}`}. The report is on the machine that coordinated the run:{' '}
+        {live === null ? '' : ` at ${formatWallTime(live.atWallMs)}`}. The report is on the machine that coordinated the run:{' '}
         <code>quilt-swarm report FOLDER</code>
       </p>
     );
@@ -42,10 +42,10 @@ export function EndNote(model: Model) {
         The run is over: <strong class={outcomeTone[outcome]}>{outcome}</strong>
         {run.madeAloneBy !== undefined && (
           <>
-            , measured by <Text text={run.madeAloneBy} max={40} /> only
+            , measured by <UntrustedText text={run.madeAloneBy} max={40} /> only
           </>
         )}
-        . <Why {...model} />
+        . <EndExplanation {...model} />
       </p>
     </section>
   );

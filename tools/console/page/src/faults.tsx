@@ -5,12 +5,12 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { formatDuration } from '../../../../node/base/duration.ts';
-import { words } from '../../../../node/base/shell-words.ts';
+import { shellJoin } from '../../../../node/base/shell-words.ts';
 import type { FaultRow, LiveState } from '../../protocol.ts';
-import { Ask } from './ask.tsx';
-import { Card, Chip, Command, Text, type Tone, Trouble } from './parts.tsx';
-import { useOrders } from './steer.tsx';
-import { formatClock, NONE, shown } from './text.ts';
+import { ConfirmDialog } from './ask.tsx';
+import { Card, Chip, CommandLine, ErrorNotice, type Tone, UntrustedText } from './parts.tsx';
+import { useRunCommands } from './steer.tsx';
+import { displayText, formatClock, NONE } from './text.ts';
 
 const STATES: Readonly<Record<FaultRow['state'], readonly [word: string, tone: Tone]>> = {
   waiting: ['pending', 'calm'],
@@ -25,18 +25,18 @@ const STATES: Readonly<Record<FaultRow['state'], readonly [word: string, tone: T
 };
 
 const isOpen = ({ hosts }: FaultRow): boolean => hosts.some(({ state }) => state === 'cued' || state === 'applied');
-const whatOf = ({ text, forMs }: FaultRow): string => (forMs === 0 ? text : `${text}, for ${formatDuration(forMs)}`);
+const describeFault = ({ text, forMs }: FaultRow): string => (forMs === 0 ? text : `${text}, for ${formatDuration(forMs)}`);
 
-export function Faults({ live, runId, canSteer }: { live: LiveState; runId: string; canSteer: boolean }) {
+export function LiveFaults({ live, runId, canSteer }: { live: LiveState; runId: string; canSteer: boolean }) {
   const { faults = [], board } = live;
-  const { done, error, isBusy, give } = useOrders(runId);
-  const [asked, setAsked] = useState<FaultRow | null>(null);
+  const { done, error, isBusy, give } = useRunCommands(runId);
+  const [confirming, setConfirming] = useState<FaultRow | null>(null);
   if (faults.length === 0) return null;
   const actionOf = (fault: FaultRow) => {
     const { name } = fault;
     if (isOpen(fault))
       return (
-        <button type="button" aria-label={`Heal ${shown(name)}`} onClick={() => void give([{ order: 'heal', fault: name }])}>
+        <button type="button" aria-label={`Heal ${displayText(name)}`} onClick={() => void give([{ order: 'heal', fault: name }])}>
           Heal
         </button>
       );
@@ -44,9 +44,9 @@ export function Faults({ live, runId, canSteer }: { live: LiveState; runId: stri
     return (
       <button
         type="button"
-        aria-label={`Break ${shown(name)}`}
+        aria-label={`Break ${displayText(name)}`}
         disabled={isBusy || board.phase !== 'running'}
-        onClick={() => setAsked(fault)}
+        onClick={() => setConfirming(fault)}
       >
         Break…
       </button>
@@ -74,25 +74,25 @@ export function Faults({ live, runId, canSteer }: { live: LiveState; runId: stri
       </ul>
       <div aria-live="polite">
         {done.map((command) => (
-          <Command key={command} command={command} />
+          <CommandLine key={command} command={command} />
         ))}
       </div>
-      {error !== null && <Trouble error={error} />}
-      {asked !== null && (
-        <Ask
-          title={`Inject ${shown(asked.name, 64)} now?`}
+      {error !== null && <ErrorNotice error={error} />}
+      {confirming !== null && (
+        <ConfirmDialog
+          title={`Inject ${displayText(confirming.name, 64)} now?`}
           yes="Inject"
           no="Cancel"
           tone="danger solid"
-          command={words('quilt-swarm', 'break', asked.name)}
-          onYes={() => void give([{ order: 'break', fault: asked.name }])}
-          onClose={() => setAsked(null)}
+          command={shellJoin('quilt-swarm', 'break', confirming.name)}
+          onYes={() => void give([{ order: 'break', fault: confirming.name }])}
+          onClose={() => setConfirming(null)}
         >
           <p>
-            <Text text={`${whatOf(asked)}, on ${asked.where}.`} />
+            <UntrustedText text={`${describeFault(confirming)}, on ${confirming.where}.`} />
           </p>
           <p class="dim">The steady state is not checked first, and the fault schedule is unchanged.</p>
-        </Ask>
+        </ConfirmDialog>
       )}
     </Card>
   );
@@ -104,10 +104,10 @@ function Stuck({ faults }: { faults: readonly FaultRow[] }) {
       .filter(({ state }) => state === 'stuck')
       .map((host) => (
         <div class="notice bad stuck" key={`${id} ${host.name}`}>
-          <Text text={`${name} on ${host.name}: ${host.text}`} max={400} />
+          <UntrustedText text={`${name} on ${host.name}: ${host.text}`} max={400} />
           {host.commands.length > 0 && <span>On that host, as root:</span>}
           {host.commands.map((command) => (
-            <Command key={command} command={command} />
+            <CommandLine key={command} command={command} />
           ))}
         </div>
       )),
@@ -119,7 +119,7 @@ function Row({ fault, children }: { fault: FaultRow; children: ComponentChildren
   const [word, tone] = STATES[state];
   const occasion = isByHand ? 'manual' : round === null ? when : `${when}, round ${round}`;
   // The state chip already covers hosts that have healed.
-  const telling = hosts.filter((host) => host.state !== 'healed');
+  const unhealed = hosts.filter((host) => host.state !== 'healed');
   const on =
     hosts.length === 0 ? where : `${hosts.map((host) => host.name).join(', ')}${hostsLeftOut > 0 ? ` and ${hostsLeftOut} more` : ''}`;
   return (
@@ -131,21 +131,21 @@ function Row({ fault, children }: { fault: FaultRow; children: ComponentChildren
       <div class="what">
         <span>
           <strong>
-            <Text text={name} max={64} />
+            <UntrustedText text={name} max={64} />
           </strong>{' '}
-          <Text text={whatOf(fault)} />{' '}
+          <UntrustedText text={describeFault(fault)} />{' '}
           <span class="dim">
-            <Text text={`· ${occasion}, on ${on}${isSteady === true ? ' · steady again' : ''}`} />
+            <UntrustedText text={`· ${occasion}, on ${on}${isSteady === true ? ' · steady again' : ''}`} />
           </span>
         </span>
         {why !== '' && (
           <span class="warn">
-            <Text text={isSteady === false ? `did not recover: ${why}` : why} />
+            <UntrustedText text={isSteady === false ? `did not recover: ${why}` : why} />
           </span>
         )}
-        {telling.map((host) => (
+        {unhealed.map((host) => (
           <span key={host.name} class={host.state === 'refused' ? 'warn' : 'dim'}>
-            <Text text={`${host.name}: ${host.text}`} />
+            <UntrustedText text={`${host.name}: ${host.text}`} />
           </span>
         ))}
       </div>

@@ -4,15 +4,15 @@
 import { useEffect, useState } from 'preact/hooks';
 import { useModel } from './model.ts';
 
-export function useFreshness(): string {
+export function useRefreshKey(): string {
   const { live, report } = useModel();
-  const [looks, setLooks] = useState(0);
+  const [visits, setVisits] = useState(0);
   useEffect(() => {
     const listener = (): void => {
-      if (document.visibilityState === 'visible') setLooks((count) => count + 1);
+      if (document.visibilityState === 'visible') setVisits((count) => count + 1);
     };
     document.addEventListener('visibilitychange', listener);
     return () => document.removeEventListener('visibilitychange', listener);
   }, []);
-  return [live?.runId, live?.board.phase, report?.run.runId, report?.verdict.verdict, looks].join(' ');
+  return [live?.runId, live?.board.phase, report?.run.runId, report?.verdict.verdict, visits].join(' ');
 }

@@ -2,16 +2,16 @@
 
 import { useEffect, useRef } from 'preact/hooks';
 import { FILE_BYTES_MAX } from '../../bounds.ts';
-import { Command, Text, Trouble } from './parts.tsx';
-import type { Taken } from './take-files.ts';
-import { shown } from './text.ts';
+import { CommandLine, ErrorNotice, UntrustedText } from './parts.tsx';
+import type { ImportResult } from './take-files.ts';
+import { displayText } from './text.ts';
 
-interface ChooseInit {
+interface ChooseFileProps {
   readonly isBusy: boolean;
   readonly onFiles: (files: readonly File[]) => void;
 }
 
-export function ChooseFile({ isBusy, onFiles }: ChooseInit) {
+export function ChooseFile({ isBusy, onFiles }: ChooseFileProps) {
   return (
     <div class="choose-file">
       <label>
@@ -35,26 +35,26 @@ export function ChooseFile({ isBusy, onFiles }: ChooseInit) {
   );
 }
 
-export function TakenFiles({ taken, onClose }: { taken: readonly Taken[]; onClose: () => void }) {
-  const place = useRef<HTMLElement>(null);
+export function ImportResults({ taken, onClose }: { taken: readonly ImportResult[]; onClose: () => void }) {
+  const container = useRef<HTMLElement>(null);
   // Focus the results, so that they are read before a run is started.
-  useEffect(() => place.current?.focus(), [taken]);
+  useEffect(() => container.current?.focus(), [taken]);
   return (
-    <section ref={place} tabIndex={-1} class="notice calm taken" aria-label="Added files">
+    <section ref={container} tabIndex={-1} class="notice calm taken" aria-label="Added files">
       <div role="status">
         {taken.map(({ name, added, error }, index) => (
           <div key={`${index} ${name}`}>
             {error !== null && (
               <>
-                <p>{shown(name, 80)} was not added.</p>
-                <Trouble error={error} />
+                <p>{displayText(name, 80)} was not added.</p>
+                <ErrorNotice error={error} />
               </>
             )}
             {added !== null && (
               <p>
                 {added.files.includes(name)
-                  ? `${shown(name, 80)} was added.`
-                  : `${shown(name, 80)} was imported as ${shown(added.files.join(', '))}.`}
+                  ? `${displayText(name, 80)} was added.`
+                  : `${displayText(name, 80)} was imported as ${displayText(added.files.join(', '))}.`}
                 {added.notes.length > 0 && ' Notes:'}
               </p>
             )}
@@ -62,12 +62,12 @@ export function TakenFiles({ taken, onClose }: { taken: readonly Taken[]; onClos
               <ul>
                 {added.notes.map((note) => (
                   <li key={note}>
-                    <Text text={note} max={300} />
+                    <UntrustedText text={note} max={300} />
                   </li>
                 ))}
               </ul>
             )}
-            {added?.command != null && added.notes.length > 0 && <Command command={added.command} />}
+            {added?.command != null && added.notes.length > 0 && <CommandLine command={added.command} />}
           </div>
         ))}
       </div>

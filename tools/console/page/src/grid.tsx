@@ -4,8 +4,8 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { type CellTone, isNumeric, type Table, type TableSection, webTable } from '../../../../node/report/view/table.ts';
-import { Card, Text } from './parts.tsx';
-import { nameLengthOf, shown } from './text.ts';
+import { Card, UntrustedText } from './parts.tsx';
+import { displayText, nameLengthOf } from './text.ts';
 
 const ROWS_FIRST = 24;
 const TONE_CLASSES: Readonly<Record<CellTone, string>> = { good: 'good', warn: 'warn', bad: 'bad', dim: 'dim', name: '' };
@@ -39,7 +39,7 @@ export function TableView({ caption, table, ...options }: { caption: string; tab
           <tr>
             {columns.map(({ title }, column) => (
               <th scope="col" key={title} class={numeric[column] ? 'number' : ''}>
-                {Object.hasOwn(headers, title) ? headers[title] : shown(capitalized(title))}
+                {Object.hasOwn(headers, title) ? headers[title] : displayText(capitalized(title))}
               </th>
             ))}
           </tr>
@@ -53,8 +53,8 @@ export function TableView({ caption, table, ...options }: { caption: string; tab
                 const classes = `${numeric[column] ? 'number' : ''} ${TONE_CLASSES[tone]}`.trim();
                 return (
                   <Cell key={columns[column]?.title} class={classes} {...(column === 0 ? { scope: 'row' } : {})}>
-                    <Text text={text} max={numeric[column] ? numberLengthMax : nameLength} />
-                    {note !== '' && <span class="dim"> {shown(note, 48)}</span>}
+                    <UntrustedText text={text} max={numeric[column] ? numberLengthMax : nameLength} />
+                    {note !== '' && <span class="dim"> {displayText(note, 48)}</span>}
                     {(toneLabels[tone] ?? text) !== text && <span class="hidden"> {toneLabels[tone]}</span>}
                   </Cell>
                 );
@@ -74,7 +74,7 @@ export function TableView({ caption, table, ...options }: { caption: string; tab
 
 /** Draws a section as a card, or nothing if it has no rows. `children` follow the table. */
 export function TableCard(props: { section: TableSection; id: string; title?: string; children?: ComponentChildren } & TableOptions) {
-  const { section, id, title = shown(capitalized(section.title)), children, ...options } = props;
+  const { section, id, title = displayText(capitalized(section.title)), children, ...options } = props;
   if (section.rows.length === 0) return null;
   return (
     <Card title={title} id={id} aside={section.note ? <span class="dim">{section.note}</span> : null}>

@@ -1,7 +1,7 @@
 // Computes a latency heat map: it groups timeline points into pixel columns and derives the intensity of each cell.
 // heat-map.tsx draws the result.
 
-export interface HeatPicture {
+export interface HeatGrid {
   /** Columns from left to right, with position and width as fractions of the total width. */
   readonly columns: readonly { readonly left: number; readonly width: number }[];
   /** Cell intensities from 0 to 1, by column and then by bucket, fastest first. */
@@ -22,7 +22,7 @@ export interface HeatSource {
 const BANDS_MIN = 6;
 const FLOOR = 0.08;
 
-export function heatPicture({ times, stepMs, counts, bands }: HeatSource, fromMs: number, toMs: number, columnsMax: number): HeatPicture {
+export function computeHeatGrid({ times, stepMs, counts, bands }: HeatSource, fromMs: number, toMs: number, columnsMax: number): HeatGrid {
   const spanMs = Math.max(1, toMs - fromMs);
   const stretchMs = stepMs * Math.max(1, Math.ceil(spanMs / stepMs / Math.max(1, columnsMax)));
   const firstStretch = Math.floor(fromMs / stretchMs);

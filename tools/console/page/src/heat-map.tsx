@@ -3,14 +3,14 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { GUTTER, PADDING_RIGHT } from './chart.tsx';
-import { chartKey, listenToPointer } from './chart-input.ts';
-import { bandLabel, type HeatPicture, heatPicture } from './heat-bands.ts';
-import { ALL } from './history.ts';
-import { paintMarks } from './mark-paint.ts';
+import { handleChartKey, listenToPointer } from './chart-input.ts';
+import { bandLabel, computeHeatGrid, type HeatGrid } from './heat-bands.ts';
+import { ALL_GROUPS_KEY } from './history.ts';
+import { paintAnnotations } from './mark-paint.ts';
 import { chartWindow, history } from './model.ts';
-import { keepDrawn } from './picture.ts';
-import { formatClock, formatCount, formatMs, shown } from './text.ts';
-import { tone } from './theme.ts';
+import { observeAndRedraw } from './picture.ts';
+import { displayText, formatClock, formatCount, formatMs } from './text.ts';
+import { themeColor } from './theme.ts';
 
 const HEIGHT = 168;
 const BOTTOM = 26;
@@ -18,12 +18,12 @@ const TOP = 10;
 /** Minimum column width that is still distinguishable. */
 const COLUMN_PX = 3;
 
-function pictureOf(metric: string, group: string, columns: number): { picture: HeatPicture; boundsMs: readonly number[] } | null {
+function heatGridOf(metric: string, group: string, columns: number): { picture: HeatGrid; boundsMs: readonly number[] } | null {
   const heat = history.heat(metric, group);
   if (heat === null) return null;
-  const { fromMs, toMs } = chartWindow.stretch;
+  const { fromMs, toMs } = chartWindow.range;
   const { counts, bands, boundsMs } = heat;
-  return { picture: heatPicture({ times: history.times, stepMs: history.stepMs, counts, bands }, fromMs, toMs, columns), boundsMs };
+  return { picture: computeHeatGrid({ times: history.times, stepMs: history.stepMs, counts, bands }, fromMs, toMs, columns), boundsMs };
 }
 
 function paint(canvas: HTMLCanvasElement, metric: string, group: string, width: number): void {
@@ -35,41 +35,41 @@ function paint(canvas: HTMLCanvasElement, metric: string, group: string, width: 
   context.setTransform(1, 0, 0, 1, 0, 0);
   context.clearRect(0, 0, canvas.width, canvas.height);
   const plot = { left: GUTTER, top: TOP, width: width - GUTTER - PADDING_RIGHT, height: HEIGHT - TOP - BOTTOM };
-  const found = pictureOf(metric, group, plot.width / (chartWindow.isMoving ? 2 * COLUMN_PX : COLUMN_PX));
+  const found = heatGridOf(metric, group, plot.width / (chartWindow.isMoving ? 2 * COLUMN_PX : COLUMN_PX));
   if (found === null || plot.width <= 0) return;
-  const { picture, boundsMs } = found;
+  const { picture: grid, boundsMs } = found;
   context.scale(ratio, ratio);
-  const bandHeight = plot.height / picture.bandCount;
+  const bandHeight = plot.height / grid.bandCount;
   context.save();
   context.beginPath();
   context.rect(plot.left, plot.top, plot.width, plot.height);
   context.clip();
-  context.fillStyle = tone('heat');
-  picture.columns.forEach(({ left, width: share }, column) => {
+  context.fillStyle = themeColor('heat');
+  grid.columns.forEach(({ left, width: share }, column) => {
     const x = plot.left + left * plot.width;
-    for (let band = 0; band < picture.bandCount; band++) {
-      const strength = picture.strength[column * picture.bandCount + band] as number;
+    for (let band = 0; band < grid.bandCount; band++) {
+      const strength = grid.strength[column * grid.bandCount + band] as number;
       if (strength === 0) continue;
       context.globalAlpha = strength;
       context.fillRect(x, plot.top + plot.height - (band + 1) * bandHeight, share * plot.width + 0.4, bandHeight - 0.5);
     }
   });
   context.restore();
-  paintAxes(context, plot, picture, boundsMs);
+  paintAxes(context, plot, grid, boundsMs);
   context.setTransform(1, 0, 0, 1, 0, 0);
-  const { fromMs, toMs } = chartWindow.stretch;
+  const { fromMs, toMs } = chartWindow.range;
   const box = { left: plot.left * ratio, top: plot.top * ratio, width: plot.width * ratio, height: plot.height * ratio };
-  paintMarks(context, box, fromMs, toMs, ratio);
+  paintAnnotations(context, box, fromMs, toMs, ratio);
 }
 
 function paintAxes(
   context: CanvasRenderingContext2D,
   plot: { left: number; top: number; width: number; height: number },
-  { bandFirst, bandCount }: HeatPicture,
+  { bandFirst, bandCount }: HeatGrid,
   boundsMs: readonly number[],
 ): void {
-  const { fromMs, toMs } = chartWindow.stretch;
-  context.fillStyle = tone('dim');
+  const { fromMs, toMs } = chartWindow.range;
+  context.fillStyle = themeColor('dim');
   context.font = '11px system-ui, sans-serif';
   context.textAlign = 'right';
   context.textBaseline = 'middle';
@@ -89,38 +89,41 @@ function paintAxes(
 
 /** `group` is a group name or `ALL`. */
 export function HeatChart({ metric, group, title }: { metric: string; group: string; title: string }) {
-  const place = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);
   const [isOpen, setOpen] = useState(false);
-  const [told, setTold] = useState('');
+  const [readout, setReadout] = useState('');
   useEffect(() => {
-    const at = place.current;
+    const at = container.current;
     const on = canvas.current;
     if (at === null || on === null) return;
     const stopPointer = listenToPointer(on);
-    const kept = keepDrawn(at, { draw: (width) => paint(on, metric, group, width) });
+    const kept = observeAndRedraw(at, { draw: (width) => paint(on, metric, group, width) });
     return () => {
       stopPointer();
       kept.stop();
     };
   }, [metric, group]);
   const onKeyDown = (event: KeyboardEvent): void => {
-    if (!event.ctrlKey && !event.metaKey && chartKey(event.key)) event.preventDefault();
+    if (!event.ctrlKey && !event.metaKey && handleChartKey(event.key)) event.preventDefault();
   };
-  const onPointerMove = (event: PointerEvent): void => setTold(tellAt(metric, group, event.offsetX, canvas.current?.clientWidth ?? 1));
+  const onPointerMove = (event: PointerEvent): void =>
+    setReadout(readoutAt(metric, group, event.offsetX, canvas.current?.clientWidth ?? 1));
   return (
     <figure class="chart card">
       <figcaption>
-        <h3>{shown(title)}</h3>
-        <p class="dim told">{told === '' ? `${group === ALL ? 'all groups' : shown(group)}; stronger color = more samples` : told}</p>
+        <h3>{displayText(title)}</h3>
+        <p class="dim told">
+          {readout === '' ? `${group === ALL_GROUPS_KEY ? 'all groups' : displayText(group)}; stronger color = more samples` : readout}
+        </p>
       </figcaption>
       <div
         class="plot"
-        ref={place}
+        ref={container}
         tabIndex={0}
         role="group"
         aria-roledescription="heat map"
-        aria-label={`${shown(title)}; arrow keys pan, plus and minus zoom, End follows the run`}
+        aria-label={`${displayText(title)}; arrow keys pan, plus and minus zoom, End follows the run`}
         onKeyDown={onKeyDown}
       >
         <canvas
@@ -129,12 +132,12 @@ export function HeatChart({ metric, group, title }: { metric: string; group: str
           onPointerDown={onPointerMove}
           onPointerMove={onPointerMove}
           // Lifting a finger also fires pointerleave, so keep the readout for touch input.
-          onPointerLeave={(event) => event.pointerType !== 'touch' && setTold('')}
+          onPointerLeave={(event) => event.pointerType !== 'touch' && setReadout('')}
         />
       </div>
       <details class="table-behind" onToggle={(event) => setOpen(event.currentTarget.open)}>
         <summary>
-          Table<span class="hidden"> of {shown(title)}</span>
+          Table<span class="hidden"> of {displayText(title)}</span>
         </summary>
         {isOpen && <HeatTable metric={metric} group={group} title={title} />}
       </details>
@@ -142,8 +145,8 @@ export function HeatChart({ metric, group, title }: { metric: string; group: str
   );
 }
 
-function tellAt(metric: string, group: string, x: number, width: number): string {
-  const { fromMs, toMs } = chartWindow.stretch;
+function readoutAt(metric: string, group: string, x: number, width: number): string {
+  const { fromMs, toMs } = chartWindow.range;
   const share = (x - GUTTER) / Math.max(1, width - GUTTER - PADDING_RIGHT);
   const heat = history.heat(metric, group);
   const index = history.indexAt(fromMs + share * (toMs - fromMs));
@@ -156,7 +159,7 @@ function tellAt(metric: string, group: string, x: number, width: number): string
 
 function HeatTable({ metric, group, title }: { metric: string; group: string; title: string }) {
   const heat = history.heat(metric, group);
-  const { fromMs, toMs } = chartWindow.stretch;
+  const { fromMs, toMs } = chartWindow.range;
   if (heat === null) return <p class="dim">nothing recorded</p>;
   const sums = new Array<number>(heat.bands).fill(0);
   for (let index = Math.max(0, history.indexAt(fromMs)); index <= history.indexAt(toMs); index++)
@@ -165,7 +168,7 @@ function HeatTable({ metric, group, title }: { metric: string; group: string; ti
   return (
     <div class="scroll">
       <table>
-        <caption class="hidden">{shown(title)}</caption>
+        <caption class="hidden">{displayText(title)}</caption>
         <thead>
           <tr>
             <th scope="col">Latency</th>

@@ -3,13 +3,13 @@
 // nothing. NaN means that nothing was recorded. Points may arrive late or repeatedly, and replace those with the same
 // `atMs`.
 
-import type { HostFigure } from '../../../../node/report/impact/types.ts';
+import type { HostMetricInfo } from '../../../../node/report/impact/types.ts';
 import type { HeatMap, TimelineMessage } from '../../protocol.ts';
 
 const SEPARATOR = '\u001f';
-const CAPACITY_FIRST = 1024;
+const INITIAL_CAPACITY = 1024;
 const GROWTH = 1.5;
-const ROOM = 1.1;
+const HEADROOM = 1.1;
 
 export type LoadColumn = 'owned' | 'active' | 'started' | 'failed' | 'planned';
 export type MetricColumn = 'perS' | 'p50' | 'p95' | 'p99' | 'max' | 'share';
@@ -20,7 +20,7 @@ export const loadKey = (group: string, column: LoadColumn): string => ['load', g
 export const metricKey = (metric: string, group: string, column: MetricColumn): string => ['metric', metric, group, column].join(SEPARATOR);
 
 /** The pseudo-group that holds the percentiles, ratios and heat maps of all groups. */
-export const ALL = '*';
+export const ALL_GROUPS_KEY = '*';
 
 export interface CauseSeries {
   readonly side: 'target' | 'generator';
@@ -30,7 +30,7 @@ export interface CauseSeries {
 
 export const causeKey = ({ side, group, cause }: CauseSeries): string => ['cause', side, group, cause].join(SEPARATOR);
 
-export const hostKey = ({ host, service, metric }: HostFigure): string => ['host', host, service, metric].join(SEPARATOR);
+export const hostKey = ({ host, service, metric }: HostMetricInfo): string => ['host', host, service, metric].join(SEPARATOR);
 
 export interface MetricSeries {
   readonly metric: string;
@@ -44,18 +44,18 @@ interface Heat {
   counts: Float32Array;
 }
 
-export class History {
+export class TimelineStore {
   length = 0;
   stepMs = 1000;
   /** Incremented on every change, so that callers can skip redundant redraws. */
   version = 0;
-  #times = new Float64Array(CAPACITY_FIRST);
+  #times = new Float64Array(INITIAL_CAPACITY);
   readonly #columns = new Map<string, Float32Array>();
   readonly #heats = new Map<string, Heat>();
   readonly #metrics = new Map<string, MetricSeries>();
   readonly #groups = new Set<string>();
   readonly #causes = new Map<string, CauseSeries>();
-  readonly #hosts = new Map<string, HostFigure>();
+  readonly #hosts = new Map<string, HostMetricInfo>();
 
   get times(): Float64Array {
     return this.#times.subarray(0, this.length);
@@ -77,14 +77,14 @@ export class History {
     return [...this.#causes.values()];
   }
 
-  get hosts(): HostFigure[] {
+  get hosts(): HostMetricInfo[] {
     return [...this.#hosts.values()];
   }
 
   /** Returns the groups that have a heat map of this metric. */
   heatGroups(metric: string): string[] {
     const all = [...this.#heats.keys()].filter((key) => key.startsWith(metric + SEPARATOR));
-    return all.map((key) => key.slice(metric.length + 1)).filter((group) => group !== ALL);
+    return all.map((key) => key.slice(metric.length + 1)).filter((group) => group !== ALL_GROUPS_KEY);
   }
 
   get bytes(): number {
@@ -100,8 +100,8 @@ export class History {
   }
 
   /** Returns `bands` counts per point, as a view that is valid until the next change. */
-  heat(metric: string, group = ALL): { boundsMs: readonly number[]; bands: number; counts: Float32Array } | null {
-    const heat = this.#heats.get(metric + SEPARATOR + group) ?? (group === ALL ? this.#onlyHeat(metric) : undefined);
+  heat(metric: string, group = ALL_GROUPS_KEY): { boundsMs: readonly number[]; bands: number; counts: Float32Array } | null {
+    const heat = this.#heats.get(metric + SEPARATOR + group) ?? (group === ALL_GROUPS_KEY ? this.#onlyHeat(metric) : undefined);
     if (heat === undefined) return null;
     const bands = heat.boundsMs.length + 1;
     return { boundsMs: heat.boundsMs, bands, counts: heat.counts.subarray(0, this.length * bands) };
@@ -109,7 +109,7 @@ export class History {
 
   clear(): void {
     this.length = 0;
-    this.#times = new Float64Array(CAPACITY_FIRST);
+    this.#times = new Float64Array(INITIAL_CAPACITY);
     for (const map of [this.#columns, this.#heats, this.#metrics, this.#causes, this.#hosts]) map.clear();
     this.#groups.clear();
     this.version += 1;
@@ -136,8 +136,8 @@ export class History {
   #write(timeline: TimelineMessage['timeline'], heats: readonly HeatMap[]): void {
     this.stepMs = timeline.stepMs;
     // Allocate once for the initial timeline of a long run, instead of growing repeatedly.
-    if (this.length === 0 && timeline.atMs.length > this.#times.length) this.#grow(Math.ceil(timeline.atMs.length * ROOM));
-    const indexes = timeline.atMs.map((atMs) => this.#place(atMs));
+    if (this.length === 0 && timeline.atMs.length > this.#times.length) this.#grow(Math.ceil(timeline.atMs.length * HEADROOM));
+    const indexes = timeline.atMs.map((atMs) => this.#indexFor(atMs));
     const put = (key: string, values: readonly (number | null)[] | undefined): void => {
       if (values === undefined) return;
       const column = this.#columnOf(key);
@@ -152,10 +152,11 @@ export class History {
       this.#metrics.set(metric + SEPARATOR + group, { metric, group, kind });
       for (const name of metricColumns) put(metricKey(metric, group, name), series[name]);
     }
-    for (const series of timeline.overall ?? []) for (const name of metricColumns) put(metricKey(series.metric, ALL, name), series[name]);
-    for (const { values, ...figure } of timeline.hosts ?? []) {
-      this.#hosts.set(hostKey(figure), figure);
-      put(hostKey(figure), values);
+    for (const series of timeline.overall ?? [])
+      for (const name of metricColumns) put(metricKey(series.metric, ALL_GROUPS_KEY, name), series[name]);
+    for (const { values, ...series } of timeline.hosts ?? []) {
+      this.#hosts.set(hostKey(series), series);
+      put(hostKey(series), values);
     }
     this.#writeCauses(timeline.causes ?? [], indexes);
     this.#writeHeats(heats, indexes);
@@ -197,7 +198,7 @@ export class History {
     const parts = this.heatGroups(metric).flatMap((group) => this.#heats.get(metric + SEPARATOR + group) ?? []);
     const [first] = parts;
     if (first === undefined || parts.length < 2) return;
-    const key = metric + SEPARATOR + ALL;
+    const key = metric + SEPARATOR + ALL_GROUPS_KEY;
     const isNew = !this.#heats.has(key);
     const { boundsMs, counts } = this.#heatOf(key, first.boundsMs);
     const bands = boundsMs.length + 1;
@@ -214,7 +215,7 @@ export class History {
   }
 
   /** Returns the index of the point at this time, inserting it if necessary. */
-  #place(atMs: number): number {
+  #indexFor(atMs: number): number {
     const before = this.indexAt(atMs);
     if (before >= 0 && this.#times[before] === atMs) return before;
     if (this.length === this.#times.length) this.#grow(Math.ceil(this.#times.length * GROWTH));

@@ -2,10 +2,10 @@
 // lines, those with the largest range are drawn, because a host that went idle matters as much as an overloaded one.
 // Metrics that are always zero get no chart.
 
-import type { HostFigure } from '../../../../node/report/impact/types.ts';
-import type { ChartInit } from './chart-init.ts';
-import { tones } from './chart-list.ts';
-import { ALL, type History, hostKey } from './history.ts';
+import type { HostMetricInfo } from '../../../../node/report/impact/types.ts';
+import type { ChartSpec } from './chart-init.ts';
+import { seriesColors } from './chart-list.ts';
+import { ALL_GROUPS_KEY, hostKey, type TimelineStore } from './history.ts';
 import { formatUnit } from './text.ts';
 
 const TITLES: Readonly<Record<string, string>> = {
@@ -26,9 +26,9 @@ const TITLES: Readonly<Record<string, string>> = {
   host_log_lines: 'Log lines per second',
 };
 
-export const hostNames = (history: History): string[] => [...new Set(history.hosts.map(({ host }) => host))].sort();
+export const hostNames = (history: TimelineStore): string[] => [...new Set(history.hosts.map(({ host }) => host))].sort();
 
-function extentOf(history: History, figure: HostFigure): { readonly high: number; readonly swing: number } {
+function extentOf(history: TimelineStore, figure: HostMetricInfo): { readonly high: number; readonly swing: number } {
   let low = Number.POSITIVE_INFINITY;
   let high = 0;
   for (const value of history.column(hostKey(figure)) ?? []) {
@@ -39,22 +39,23 @@ function extentOf(history: History, figure: HostFigure): { readonly high: number
 }
 
 /** The series of exporters are unrelated to each other, so each gets its own chart. */
-const titleOf = ({ metric, service, kind }: HostFigure): string => TITLES[metric] ?? `${service}${kind === 'counter' ? ' per second' : ''}`;
-const labelOf = ({ metric, host, service }: HostFigure): string => (metric in TITLES ? `${host} ${service}`.trimEnd() : host);
+const titleOf = ({ metric, service, kind }: HostMetricInfo): string =>
+  TITLES[metric] ?? `${service}${kind === 'counter' ? ' per second' : ''}`;
+const labelOf = ({ metric, host, service }: HostMetricInfo): string => (metric in TITLES ? `${host} ${service}`.trimEnd() : host);
 
-export function hostCharts(history: History, host: string): ChartInit[] {
-  const figures = history.hosts.filter((figure) => host === ALL || figure.host === host);
-  return [...new Set([...Object.values(TITLES), ...figures.map(titleOf)])].flatMap((title): ChartInit[] => {
+export function hostCharts(history: TimelineStore, host: string): ChartSpec[] {
+  const figures = history.hosts.filter((figure) => host === ALL_GROUPS_KEY || figure.host === host);
+  return [...new Set([...Object.values(TITLES), ...figures.map(titleOf)])].flatMap((title): ChartSpec[] => {
     const all = figures.filter((figure) => titleOf(figure) === title).map((figure) => ({ ...figure, ...extentOf(history, figure) }));
     const unit = all.find(({ high }) => high > 0)?.unit;
     if (unit === undefined) return [];
     const lines = all
       .sort((left, right) => right.swing - left.swing)
-      .slice(0, tones.length)
+      .slice(0, seriesColors.length)
       .map((figure) => ({ label: labelOf(figure), read: () => history.column(hostKey(figure)) }))
       // Sort by name, so that lines keep their colors.
       .sort((left, right) => (left.label < right.label ? -1 : 1))
-      .map((line, index) => ({ ...line, tone: tones[index] ?? 'dim' }));
+      .map((line, index) => ({ ...line, tone: seriesColors[index] ?? 'dim' }));
     return [
       {
         title: lines.length < all.length ? `${title}: the ${lines.length} of ${all.length} that vary most` : title,

@@ -1,20 +1,20 @@
 // The faults in a run's report: those that are still active, the impact table with the details of each fault, and the
 // hosts that scouts monitored.
 
-import { playDetails, playName, playText, stuckOf } from '../../../../node/report/impact/words.ts';
+import { injectionDetails, injectionName, injectionText, unhealedFaults } from '../../../../node/report/impact/words.ts';
 import type { Summary } from '../../../../node/report/summary-types.ts';
 import { hostTable, impactTable, RECOVERY_NOTE } from '../../../../node/report/view/faults.ts';
 import { TableCard } from './grid.tsx';
-import { Text } from './parts.tsx';
+import { UntrustedText } from './parts.tsx';
 
-export function StillBroken({ summary }: { summary: Summary }) {
-  const stuck = stuckOf(summary);
+export function UnhealedFaults({ summary }: { summary: Summary }) {
+  const stuck = unhealedFaults(summary);
   if (stuck.length === 0) return null;
   return (
     <ul class="troubles" aria-label="Still broken">
       {stuck.map(({ text, commands }) => (
         <li key={text} class="bad">
-          <Text text={text} max={600} />
+          <UntrustedText text={text} max={600} />
           <pre class="scroll">{commands.join('\n')}</pre>
         </li>
       ))}
@@ -28,21 +28,21 @@ export function ImpactOfRun({ summary: { faults, hosts = [] } }: { summary: Summ
       {faults !== undefined && (
         <TableCard section={impactTable(faults.plays)} id="run-impact">
           {faults.plays.map((play) => (
-            <details key={`${playName(play)} ${play.atMs}`} open={play.impact?.outcome === 'not-recovered'}>
+            <details key={`${injectionName(play)} ${play.atMs}`} open={play.impact?.outcome === 'not-recovered'}>
               <summary>
-                <Text text={`${playName(play)}: ${playText(play)}`} max={200} />
+                <UntrustedText text={`${injectionName(play)}: ${injectionText(play)}`} max={200} />
               </summary>
               <ul>
-                {playDetails(play).map(([label, texts]) => (
+                {injectionDetails(play).map(([label, texts]) => (
                   <li key={label}>
-                    <strong>{label}</strong> <Text text={texts.join('; ')} max={1200} />
+                    <strong>{label}</strong> <UntrustedText text={texts.join('; ')} max={1200} />
                   </li>
                 ))}
               </ul>
             </details>
           ))}
           <p class="dim">
-            {RECOVERY_NOTE} <Text text={faults.method} max={600} />
+            {RECOVERY_NOTE} <UntrustedText text={faults.method} max={600} />
           </p>
         </TableCard>
       )}

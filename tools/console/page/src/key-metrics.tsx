@@ -2,8 +2,8 @@
 
 import type { KeyMetric } from '../../../../node/report/key-metrics.ts';
 import { targetsText } from '../../../../node/report/target-addresses.ts';
-import { Text } from './parts.tsx';
-import { shown } from './text.ts';
+import { UntrustedText } from './parts.tsx';
+import { displayText } from './text.ts';
 
 export function Target({ addresses = [] }: { addresses: readonly string[] | undefined }) {
   if (addresses.length === 0) return null;
@@ -11,7 +11,7 @@ export function Target({ addresses = [] }: { addresses: readonly string[] | unde
     <p class="target">
       <span class="dim">Target</span>{' '}
       <strong>
-        <Text text={targetsText(addresses)} />
+        <UntrustedText text={targetsText(addresses)} />
       </strong>
     </p>
   );
@@ -25,7 +25,7 @@ export function KeyMetrics({ metrics, isSecondary = false }: { metrics: readonly
         <div class="figure" key={`${label} ${detail}`}>
           <dt>{label}</dt>
           <dd class={isBad === true ? 'bad' : ''}>
-            {value} <small>{shown(detail, 60)}</small>
+            {value} <small>{displayText(detail, 60)}</small>
           </dd>
         </div>
       ))}

@@ -3,15 +3,15 @@
 import { useState } from 'preact/hooks';
 import type { EventRow } from '../../protocol.ts';
 import { kindNames } from './marks.ts';
-import { Card, Text } from './parts.tsx';
+import { Card, UntrustedText } from './parts.tsx';
 import { formatClock } from './text.ts';
 
-const SHOWN_FIRST = 100;
+const INITIAL_ROWS = 100;
 
-export function Events({ events }: { events: readonly EventRow[] }) {
+export function EventList({ events }: { events: readonly EventRow[] }) {
   const [isAll, setAll] = useState(false);
   const newest = [...events].reverse();
-  const rows = isAll ? newest : newest.slice(0, SHOWN_FIRST);
+  const rows = isAll ? newest : newest.slice(0, INITIAL_ROWS);
   return (
     <Card title="Events">
       {events.length === 0 ? (
@@ -22,7 +22,7 @@ export function Events({ events }: { events: readonly EventRow[] }) {
             <li key={newest.length - index} class={level}>
               <time>{formatClock(atMs)}</time>
               <span class={`event-kind ${kind === undefined ? '' : `mark-${kind}`}`}>{kind === undefined ? level : kindNames[kind]}</span>
-              <Text text={text} max={240} />
+              <UntrustedText text={text} max={240} />
             </li>
           ))}
         </ol>

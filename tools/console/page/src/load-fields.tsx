@@ -3,7 +3,7 @@
 
 import { useRef } from 'preact/hooks';
 import type { PlanView } from '../../protocol.ts';
-import { asWritten, type LoadForm, plannedTexts, readLoad } from './load-form.ts';
+import { emptyLoadForm, type LoadForm, parseLoadForm, plannedTexts } from './load-form.ts';
 
 const fields: ReadonlyArray<readonly [keyof LoadForm, string, string]> = [
   ['endpoints', 'Virtual users', 'Enter a whole number of at least 1'],
@@ -11,16 +11,16 @@ const fields: ReadonlyArray<readonly [keyof LoadForm, string, string]> = [
   ['length', 'Duration', 'Enter a duration such as 30s, 10m or 2h'],
 ];
 
-interface LoadFieldsInit {
+interface LoadFieldsProps {
   readonly plan: PlanView | null;
   readonly load: LoadForm;
   readonly onLoad: (load: LoadForm) => void;
 }
 
-export function LoadFields({ plan, load, onLoad }: LoadFieldsInit) {
-  const known = useRef<LoadForm>(asWritten);
+export function LoadFields({ plan, load, onLoad }: LoadFieldsProps) {
+  const known = useRef<LoadForm>(emptyLoadForm);
   if (plan?.ok === true) known.current = plannedTexts(plan.total);
-  const { wrong } = readLoad(load);
+  const { wrong } = parseLoadForm(load);
   const rows = fields.filter(([name]) => known.current[name] !== null || load[name] !== null);
   if (rows.length === 0) return null;
   return (

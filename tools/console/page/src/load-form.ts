@@ -1,7 +1,7 @@
 // Parses and formats the fields of the total load form. A null field keeps the scenario's value.
 
 import { formatDuration, parseDuration } from '../../../../node/base/duration.ts';
-import type { PlanView, TotalRequest } from '../../protocol.ts';
+import type { PlanView, TotalLoadRequest } from '../../protocol.ts';
 
 export interface LoadForm {
   readonly endpoints: string | null;
@@ -11,43 +11,43 @@ export interface LoadForm {
 
 export type PlannedTotal = Extract<PlanView, { ok: true }>['total'];
 
-export const asWritten: LoadForm = { endpoints: null, rate: null, length: null };
+export const emptyLoadForm: LoadForm = { endpoints: null, rate: null, length: null };
 
 const ENDPOINTS_MAX = 10_000_000;
 const RATE_MAX = 1_000_000;
 export const MINUTE_MS = 60_000;
 
 /** Parses a number of virtual users. Returns null if it is invalid. */
-export function peopleIn(text: string): number | null {
+export function parseUserCount(text: string): number | null {
   const count = Number(text);
   return Number.isInteger(count) && count >= 1 && count <= ENDPOINTS_MAX ? count : null;
 }
 
 /** Parses a duration. A bare number means minutes. */
-function lengthOf(text: string): number | null {
+function parseLength(text: string): number | null {
   const minutes = Number(text);
   const ms = Number.isFinite(minutes) ? minutes * MINUTE_MS : parseDuration(text);
   return ms === null || ms < 1 || parseDuration(`${ms}ms`) === null ? null : Math.round(ms);
 }
 
-export interface ReadLoad {
+export interface ParsedLoadForm {
   /** Absent if no field overrides the scenario. */
-  readonly total?: TotalRequest;
+  readonly total?: TotalLoadRequest;
   /** The fields with invalid values. */
   readonly wrong: readonly (keyof LoadForm)[];
 }
 
-export function readLoad(form: LoadForm): ReadLoad {
+export function parseLoadForm(form: LoadForm): ParsedLoadForm {
   const wrong: (keyof LoadForm)[] = [];
-  const read = (name: keyof LoadForm, meaningOf: (text: string) => number | null): number | undefined => {
+  const read = (name: keyof LoadForm, parse: (text: string) => number | null): number | undefined => {
     const text = form[name]?.trim() ?? '';
-    const value = text === '' ? undefined : meaningOf(text);
+    const value = text === '' ? undefined : parse(text);
     if (value === null) wrong.push(name);
     return value ?? undefined;
   };
-  const endpoints = read('endpoints', peopleIn);
+  const endpoints = read('endpoints', parseUserCount);
   const rate = read('rate', (text) => (Number(text) > 0 && Number(text) <= RATE_MAX ? Number(text) : null));
-  const forMs = read('length', lengthOf);
+  const forMs = read('length', parseLength);
   const total = {
     ...(endpoints === undefined ? {} : { endpoints }),
     ...(rate === undefined ? {} : { rate }),
@@ -57,7 +57,7 @@ export function readLoad(form: LoadForm): ReadLoad {
 }
 
 /** Converts a request to form values. */
-export const loadOf = ({ endpoints, rate, forMs }: TotalRequest = {}): LoadForm => ({
+export const toLoadForm = ({ endpoints, rate, forMs }: TotalLoadRequest = {}): LoadForm => ({
   endpoints: endpoints === undefined ? null : String(endpoints),
   rate: rate === undefined ? null : String(rate),
   length: forMs === undefined ? null : formatDuration(forMs),

@@ -12,7 +12,7 @@ export interface LogLine {
 const levels = new Set(['debug', 'info', 'warn', 'error']);
 const TIME = /T(\d\d:\d\d:\d\d\.\d{3})/;
 
-export function logLine(line: string): LogLine {
+export function parseLogLine(line: string): LogLine {
   let value: unknown;
   try {
     value = JSON.parse(line);

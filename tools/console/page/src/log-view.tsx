@@ -2,16 +2,16 @@
 // if the node stops responding.
 
 import { useEffect, useState } from 'preact/hooks';
-import { words } from '../../../../node/base/shell-words.ts';
+import { shellJoin } from '../../../../node/base/shell-words.ts';
 import type { NodeRow } from '../../protocol.ts';
 import { api } from './api.ts';
 import { every } from './browser.ts';
-import { logLine } from './log-lines.ts';
+import { parseLogLine } from './log-lines.ts';
 import { usePanel } from './panel.ts';
-import { Card, Command, Text, Trouble } from './parts.tsx';
-import { shown } from './text.ts';
+import { Card, CommandLine, ErrorNotice, UntrustedText } from './parts.tsx';
+import { displayText } from './text.ts';
 
-const ASK_MS = 2000;
+const POLL_MS = 2000;
 
 export function LogView({ node: { node, name }, isOver, onClose }: { node: NodeRow; isOver: boolean; onClose: () => void }) {
   usePanel('log', node, onClose);
@@ -24,7 +24,7 @@ export function LogView({ node: { node, name }, isOver, onClose }: { node: NodeR
   useEffect(() => {
     if (isOver) return;
     let isWanted = true;
-    const ask = (): void => {
+    const poll = (): void => {
       api.log(node).then(
         (tail) => {
           if (!isWanted) return;
@@ -34,8 +34,8 @@ export function LogView({ node: { node, name }, isOver, onClose }: { node: NodeR
         (problem: unknown) => isWanted && setError(problem),
       );
     };
-    ask();
-    const stop = every(ASK_MS, ask);
+    poll();
+    const stop = every(POLL_MS, poll);
     return () => {
       isWanted = false;
       stop();
@@ -47,7 +47,7 @@ export function LogView({ node: { node, name }, isOver, onClose }: { node: NodeR
     </button>
   );
   return (
-    <Card title={`Log of ${shown(name)}`} id="log" class="log" aside={aside}>
+    <Card title={`Log of ${displayText(name)}`} id="log" class="log" aside={aside}>
       {isOver && (
         <p class="dim">
           The run has ended, so the log is no longer updated.{' '}
@@ -55,25 +55,26 @@ export function LogView({ node: { node, name }, isOver, onClose }: { node: NodeR
           node's data folder.
         </p>
       )}
-      {error !== null && !isOver && <Trouble error={error} />}
+      {error !== null && !isOver && <ErrorNotice error={error} />}
       {lines?.length === 0 && <p class="dim">The log is empty so far.</p>}
       {lines !== null && lines.length > 0 && (
-        <ol class="log-lines scroll tall" tabIndex={0} aria-label={`Log of ${shown(name)}, newest first`}>
+        <ol class="log-lines scroll tall" tabIndex={0} aria-label={`Log of ${displayText(name)}, newest first`}>
           {[...lines].reverse().map((line, index) => {
-            const { time, level, message, rest } = logLine(line);
+            const { time, level, message, rest } = parseLogLine(line);
             return (
               <li key={lines.length - index} class={level}>
                 <time>{time}</time>
                 <span class="log-level">{level}</span>
                 <span>
-                  <Text text={message} max={400} /> {rest !== '' && <span class="dim">{<Text text={rest} max={300} />}</span>}
+                  <UntrustedText text={message} max={400} />{' '}
+                  {rest !== '' && <span class="dim">{<UntrustedText text={rest} max={300} />}</span>}
                 </span>
               </li>
             );
           })}
         </ol>
       )}
-      <Command command={words('quilt-swarm', 'logs', name, '-f')} />
+      <CommandLine command={shellJoin('quilt-swarm', 'logs', name, '-f')} />
     </Card>
   );
 }

@@ -5,21 +5,21 @@ import { useEffect, useState } from 'preact/hooks';
 import { NODES_MAX, PLACEMENTS_MAX } from '../../bounds.ts';
 import type { CloudRow } from '../../protocol.ts';
 import { api } from './api.ts';
-import { Trouble } from './parts.tsx';
-import { type Machines, newPlacement, type Placement, type Where } from './placements.ts';
-import { shown } from './text.ts';
+import { ErrorNotice } from './parts.tsx';
+import { type InstancesFormValues, newPlacement, type PlacementRow, type RunLocation } from './placements.ts';
+import { displayText } from './text.ts';
 
-const choices: ReadonlyArray<readonly [Where, string]> = [
+const choices: ReadonlyArray<readonly [RunLocation, string]> = [
   ['here', 'This computer'],
   ['on', 'Clouds'],
   ['mix', 'Cheapest mix'],
 ];
 
-interface MachinesInit {
-  readonly machines: Machines;
+interface InstancesFormProps {
+  readonly machines: InstancesFormValues;
   readonly nodes: number;
   /** Takes an updater function, because two changes may occur before the next render. */
-  readonly onMachines: (change: (now: Machines) => Machines) => void;
+  readonly onMachines: (change: (now: InstancesFormValues) => InstancesFormValues) => void;
   readonly onNodes: (nodes: number) => void;
 }
 
@@ -37,22 +37,23 @@ function useClouds(isWanted: boolean): { clouds: readonly CloudRow[]; error: unk
 }
 
 /** Returns a valid default row for a provider. */
-function firstAt(cloud: CloudRow | undefined): Placement {
+function defaultPlacement(cloud: CloudRow | undefined): PlacementRow {
   const { region, machineTypes } = cloud?.regions[0] ?? { region: 'here', machineTypes: ['c1'] };
   const isKnown = cloud === undefined || cloud.name === 'local' || cloud.regions.length > 0;
   return { ...newPlacement(cloud?.name ?? 'local'), ...(isKnown ? { region, machineType: machineTypes[0] ?? '' } : {}) };
 }
 
-export function MachinesForm({ machines, nodes, onMachines, onNodes }: MachinesInit) {
+export function InstancesForm({ machines, nodes, onMachines, onNodes }: InstancesFormProps) {
   const { where } = machines;
   const { clouds, error } = useClouds(where !== 'here');
   const list = where === 'mix' ? 'mix' : 'on';
   const rows = machines[list];
-  const setRows = (change: (now: readonly Placement[]) => readonly Placement[]): void =>
+  const setRows = (change: (now: readonly PlacementRow[]) => readonly PlacementRow[]): void =>
     onMachines((now) => ({ ...now, [list]: change(now[list]) }));
   const priced = clouds.filter(({ regions }) => where === 'on' || regions.length > 0);
   useEffect(() => {
-    if (where !== 'here' && rows.length === 0 && priced.length > 0) setRows((now) => (now.length > 0 ? now : [firstAt(priced[0])]));
+    if (where !== 'here' && rows.length === 0 && priced.length > 0)
+      setRows((now) => (now.length > 0 ? now : [defaultPlacement(priced[0])]));
   }, [where, priced.length]);
   return (
     <fieldset class="where">
@@ -65,7 +66,7 @@ export function MachinesForm({ machines, nodes, onMachines, onNodes }: MachinesI
         ))}
       </div>
       {where === 'here' && <Nodes nodes={nodes} onNodes={onNodes} />}
-      {error !== null && <Trouble error={error} />}
+      {error !== null && <ErrorNotice error={error} />}
       {where !== 'here' && (
         <>
           {rows.map((row, index) => (
@@ -83,7 +84,7 @@ export function MachinesForm({ machines, nodes, onMachines, onNodes }: MachinesI
             <button
               type="button"
               disabled={rows.length >= PLACEMENTS_MAX || priced.length === 0}
-              onClick={() => setRows((now) => [...now, firstAt(priced[0])])}
+              onClick={() => setRows((now) => [...now, defaultPlacement(priced[0])])}
             >
               {where === 'mix' ? 'Add region' : 'Add instances'}
             </button>
@@ -95,7 +96,7 @@ export function MachinesForm({ machines, nodes, onMachines, onNodes }: MachinesI
   );
 }
 
-function Nodes({ nodes, onNodes }: Pick<MachinesInit, 'nodes' | 'onNodes'>) {
+function Nodes({ nodes, onNodes }: Pick<InstancesFormProps, 'nodes' | 'onNodes'>) {
   return (
     <label class="short">
       <span>Nodes</span>
@@ -113,20 +114,20 @@ function Nodes({ nodes, onNodes }: Pick<MachinesInit, 'nodes' | 'onNodes'>) {
   );
 }
 
-interface RowInit {
-  readonly row: Placement;
+interface RowProps {
+  readonly row: PlacementRow;
   readonly clouds: readonly CloudRow[];
   readonly isMix: boolean;
-  readonly onChange: (row: Placement) => void;
+  readonly onChange: (row: PlacementRow) => void;
   readonly onRemove: (() => void) | null;
 }
 
-function Row({ row, clouds, isMix, onChange, onRemove }: RowInit) {
+function Row({ row, clouds, isMix, onChange, onRemove }: RowProps) {
   const cloud = clouds.find(({ name }) => name === row.cloud);
   const [place = ''] = row.region.split('/');
   const types = cloud?.regions.find(({ region }) => region === place)?.machineTypes ?? (row.cloud === 'local' ? ['c1', 'c2', 'c4'] : []);
   const regions = cloud?.regions.map(({ region }) => region) ?? [];
-  const text = (name: string, value: string, known: readonly string[], change: (value: string) => Placement) => (
+  const text = (name: string, value: string, known: readonly string[], change: (value: string) => PlacementRow) => (
     <Field name={name} value={value} known={known} onInput={(next) => onChange(change(next))} />
   );
   return (
@@ -135,12 +136,14 @@ function Row({ row, clouds, isMix, onChange, onRemove }: RowInit) {
         <span>Cloud</span>
         <select
           value={row.cloud}
-          onChange={(event) => onChange({ ...firstAt(clouds.find(({ name }) => name === event.currentTarget.value)), count: row.count })}
+          onChange={(event) =>
+            onChange({ ...defaultPlacement(clouds.find(({ name }) => name === event.currentTarget.value)), count: row.count })
+          }
         >
-          {cloud === undefined && <option value={row.cloud}>{shown(row.cloud)}</option>}
+          {cloud === undefined && <option value={row.cloud}>{displayText(row.cloud)}</option>}
           {clouds.map(({ name, problem }) => (
             <option key={name} value={name}>
-              {problem === null ? shown(name) : `${shown(name)} (not set up)`}
+              {problem === null ? displayText(name) : `${displayText(name)} (not set up)`}
             </option>
           ))}
         </select>
@@ -159,7 +162,7 @@ function Row({ row, clouds, isMix, onChange, onRemove }: RowInit) {
           <select
             value={row.market}
             disabled={cloud?.hasSpot !== true && row.market === ''}
-            onChange={(event) => onChange({ ...row, market: event.currentTarget.value as Placement['market'] })}
+            onChange={(event) => onChange({ ...row, market: event.currentTarget.value as PlacementRow['market'] })}
           >
             <option value="">on demand</option>
             <option value="spot">spot</option>
@@ -171,7 +174,7 @@ function Row({ row, clouds, isMix, onChange, onRemove }: RowInit) {
         type="button"
         class="remove"
         disabled={onRemove === null}
-        aria-label={`Remove ${shown(row.cloud)} ${shown(row.region)}`}
+        aria-label={`Remove ${displayText(row.cloud)} ${displayText(row.region)}`}
         onClick={() => onRemove?.()}
       >
         ×
@@ -213,12 +216,12 @@ function Field({
   );
 }
 
-function LaunchFields({ machines, onMachines }: Pick<MachinesInit, 'machines' | 'onMachines'>) {
+function LaunchFields({ machines, onMachines }: Pick<InstancesFormProps, 'machines' | 'onMachines'>) {
   const { where, on, mix, host, maxCostUsd, spotSharePercent } = machines;
-  const isFar = (where === 'mix' ? mix : on).some(({ cloud }) => cloud !== 'local');
+  const isRemote = (where === 'mix' ? mix : on).some(({ cloud }) => cloud !== 'local');
   return (
     <div class="values-form">
-      {isFar && (
+      {isRemote && (
         <label>
           <span>Public address of this computer</span>
           <input

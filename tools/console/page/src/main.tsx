@@ -5,22 +5,22 @@ import 'uplot/dist/uPlot.min.css';
 import '../style.css';
 import { Announcer } from './announcer.tsx';
 import { App } from './app.tsx';
-import { keepScrollersInReach } from './scrollers.ts';
+import { keepScrollersFocusable } from './scrollers.ts';
 import { connect } from './socket.ts';
 import { startTheme } from './theme.ts';
 
 startTheme();
-const place = document.getElementById('app');
-if (place !== null) {
+const container = document.getElementById('app');
+if (container !== null) {
   // Removes the loading message of index.html.
-  place.replaceChildren();
+  container.replaceChildren();
   render(
     <>
       <App />
       <Announcer />
     </>,
-    place,
+    container,
   );
-  keepScrollersInReach(place);
+  keepScrollersFocusable(container);
 }
 connect();

@@ -1,17 +1,17 @@
 // The legend of the chart annotations, and an accessible table that lists them with their durations.
 
 import { useState } from 'preact/hooks';
-import { kindNames, lengthOf, type Mark, markKinds } from './marks.ts';
+import { annotationKinds, formatAnnotationLength, kindNames, type RunAnnotation } from './marks.ts';
 import { chartWindow, currentMarks } from './model.ts';
-import { Text } from './parts.tsx';
+import { UntrustedText } from './parts.tsx';
 import { formatClock } from './text.ts';
 
-const ROWS_FIRST = 100;
+const INITIAL_ROWS = 100;
 
-export function MarkLegend() {
+export function AnnotationLegend() {
   const [isOpen, setOpen] = useState(false);
-  const marks = currentMarks();
-  const kinds = markKinds.filter((kind) => marks.some((mark) => mark.kind === kind));
+  const annotations = currentMarks();
+  const kinds = annotationKinds.filter((kind) => annotations.some((annotation) => annotation.kind === kind));
   if (kinds.length === 0) return null;
   return (
     <div class="marks">
@@ -24,16 +24,16 @@ export function MarkLegend() {
       </ul>
       <details class="table-behind" onToggle={(event) => setOpen(event.currentTarget.open)}>
         <summary>Table of annotations</summary>
-        {isOpen && <MarkTable marks={marks} />}
+        {isOpen && <AnnotationTable marks={annotations} />}
       </details>
     </div>
   );
 }
 
-function MarkTable({ marks }: { marks: readonly Mark[] }) {
+function AnnotationTable({ marks: annotations }: { marks: readonly RunAnnotation[] }) {
   const [isAll, setAll] = useState(false);
-  const newest = [...marks].reverse();
-  const rows = isAll ? newest : newest.slice(0, ROWS_FIRST);
+  const newest = [...annotations].reverse();
+  const rows = isAll ? newest : newest.slice(0, INITIAL_ROWS);
   return (
     <div class="scroll tall" tabIndex={0} role="region" aria-label="Chart annotations, newest first">
       <table>
@@ -48,14 +48,14 @@ function MarkTable({ marks }: { marks: readonly Mark[] }) {
           </tr>
         </thead>
         <tbody>
-          {rows.map((mark, row) => (
+          {rows.map((annotation, row) => (
             <tr key={newest.length - row}>
-              <th scope="row">{kindNames[mark.kind]}</th>
-              <td>{formatClock(mark.fromMs)}</td>
-              <td>{mark.toMs === null ? 'now' : formatClock(mark.toMs)}</td>
-              <td>{lengthOf(mark, chartWindow.lastMs)}</td>
+              <th scope="row">{kindNames[annotation.kind]}</th>
+              <td>{formatClock(annotation.fromMs)}</td>
+              <td>{annotation.toMs === null ? 'now' : formatClock(annotation.toMs)}</td>
+              <td>{formatAnnotationLength(annotation, chartWindow.lastMs)}</td>
               <td>
-                <Text text={mark.text} max={160} />
+                <UntrustedText text={annotation.text} max={160} />
               </td>
             </tr>
           ))}

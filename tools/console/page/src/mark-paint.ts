@@ -1,11 +1,11 @@
 // Draws annotations on charts and heat maps: a line for an instantaneous event and a band for a time span. Each kind
 // has its own lane at the top, so that overlapping bands can be distinguished.
 
-import { isMoment, type MarkKind, markKinds } from './marks.ts';
+import { type AnnotationKind, annotationKinds, isInstant } from './marks.ts';
 import { chartWindow, currentMarks } from './model.ts';
-import { tone } from './theme.ts';
+import { themeColor } from './theme.ts';
 
-const toneOf: Readonly<Record<MarkKind, string>> = {
+const toneOf: Readonly<Record<AnnotationKind, string>> = {
   election: 'mark-election',
   loss: 'bad',
   move: 'mark-move',
@@ -16,10 +16,10 @@ const toneOf: Readonly<Record<MarkKind, string>> = {
 };
 
 /** Lines closer than this are merged, so that a burst of events does not cover the chart. */
-const APART_PX = 3;
+const MIN_GAP_PX = 3;
 const LANE_PX = 4;
 
-export interface Box {
+export interface PlotBox {
   readonly left: number;
   readonly top: number;
   readonly width: number;
@@ -27,23 +27,23 @@ export interface Box {
 }
 
 /** All coordinates are in device pixels. */
-export function paintMarks(canvas: CanvasRenderingContext2D, box: Box, fromMs: number, toMs: number, ratio: number): void {
+export function paintAnnotations(canvas: CanvasRenderingContext2D, box: PlotBox, fromMs: number, toMs: number, ratio: number): void {
   const xOf = (ms: number): number => box.left + ((ms - fromMs) / (toMs - fromMs)) * box.width;
-  const lastOf = new Map<MarkKind, number>();
-  const marks = currentMarks().filter((mark) => mark.fromMs <= toMs && (mark.toMs ?? chartWindow.lastMs) >= fromMs);
-  const lanes = markKinds.filter((kind) => marks.some((mark) => mark.kind === kind));
+  const lastOf = new Map<AnnotationKind, number>();
+  const annotations = currentMarks().filter((annotation) => annotation.fromMs <= toMs && (annotation.toMs ?? chartWindow.lastMs) >= fromMs);
+  const lanes = annotationKinds.filter((kind) => annotations.some((annotation) => annotation.kind === kind));
   canvas.save();
   canvas.beginPath();
   canvas.rect(box.left, box.top, box.width, box.height);
   canvas.clip();
-  for (const mark of marks) {
-    const { kind } = mark;
-    const x = Math.round(xOf(mark.fromMs));
-    const width = isMoment(mark) ? 0 : xOf(mark.toMs ?? chartWindow.lastMs) - x;
-    const isThin = width < APART_PX * ratio;
-    if (isThin && x - (lastOf.get(kind) ?? Number.NEGATIVE_INFINITY) < APART_PX * ratio) continue;
+  for (const annotation of annotations) {
+    const { kind } = annotation;
+    const x = Math.round(xOf(annotation.fromMs));
+    const width = isInstant(annotation) ? 0 : xOf(annotation.toMs ?? chartWindow.lastMs) - x;
+    const isThin = width < MIN_GAP_PX * ratio;
+    if (isThin && x - (lastOf.get(kind) ?? Number.NEGATIVE_INFINITY) < MIN_GAP_PX * ratio) continue;
     lastOf.set(kind, x);
-    canvas.fillStyle = tone(toneOf[kind]);
+    canvas.fillStyle = themeColor(toneOf[kind]);
     if (!isThin) {
       canvas.globalAlpha = 0.1;
       canvas.fillRect(x, box.top, width, box.height);

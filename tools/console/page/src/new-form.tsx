@@ -3,33 +3,33 @@
 
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useRef, useState } from 'preact/hooks';
-import type { AddedView } from '../../protocol.ts';
-import { ApiProblem, api } from './api.ts';
+import type { AddedFilesView } from '../../protocol.ts';
+import { ApiError, api } from './api.ts';
 import {
   emptyForm,
-  type Field,
-  fieldAt,
-  fileFor,
-  fileOf,
-  isCommand,
-  type NewForm,
-  requestOf,
-  totalOf,
-  type Wrong,
-  wrongIn,
+  type FieldErrors,
+  fieldForKey,
+  fileNameForUrl,
+  formTotalLoad,
+  isCurlCommand,
+  type NewScenarioField,
+  type NewScenarioForm,
+  scenarioFileName,
+  toNewScenarioRequest,
+  validateNewScenario,
 } from './new-scenario.ts';
-import { Card, Trouble } from './parts.tsx';
-import { takeFile } from './take-files.ts';
-import { shown } from './text.ts';
+import { Card, ErrorNotice } from './parts.tsx';
+import { importFile } from './take-files.ts';
+import { displayText } from './text.ts';
 
-interface LabelledInit {
+interface LabeledFieldProps {
   readonly title: string;
   readonly wrong: string | undefined;
   /** Receives the ID for the field. The error message has the ID `${id}-wrong`. */
   readonly children: (id: string) => ComponentChildren;
 }
 
-function Labelled({ title, wrong, children }: LabelledInit) {
+function LabeledField({ title, wrong, children }: LabeledFieldProps) {
   const id = useId();
   return (
     <div class="field">
@@ -42,49 +42,51 @@ function Labelled({ title, wrong, children }: LabelledInit) {
   );
 }
 
-const sentence = ({ message, hint }: ApiProblem): string =>
+const sentence = ({ message, hint }: ApiError): string =>
   `${message.charAt(0).toUpperCase()}${message.slice(1)}${hint === '' ? '' : ` – ${hint}`}`;
 
-const ask = (form: NewForm): Promise<AddedView> =>
-  isCommand(form.address) ? takeFile(new Blob([form.address]), { path: fileOf(form), total: totalOf(form) }) : api.make(requestOf(form));
+const createScenario = (form: NewScenarioForm): Promise<AddedFilesView> =>
+  isCurlCommand(form.address)
+    ? importFile(new Blob([form.address]), { path: scenarioFileName(form), total: formTotalLoad(form) })
+    : api.make(toNewScenarioRequest(form));
 
-interface NewScenarioInit {
+interface NewScenarioProps {
   /** Whether the folder has no scenario yet. */
   readonly isFirst: boolean;
-  readonly onAdded: (added: AddedView) => void;
+  readonly onAdded: (added: AddedFilesView) => void;
   /** Other ways to create a scenario. */
   readonly children: ComponentChildren;
 }
 
-export function NewScenario({ isFirst, onAdded, children }: NewScenarioInit) {
-  const [form, setForm] = useState<NewForm>(emptyForm);
-  const [wrong, setWrong] = useState<Wrong>({});
+export function NewScenario({ isFirst, onAdded, children }: NewScenarioProps) {
+  const [form, setForm] = useState<NewScenarioForm>(emptyForm);
+  const [wrong, setWrong] = useState<FieldErrors>({});
   const [error, setError] = useState<unknown>(null);
   const [isBusy, setBusy] = useState(false);
-  const place = useRef<HTMLFormElement>(null);
+  const formElement = useRef<HTMLFormElement>(null);
 
   // Focus the first field.
-  useEffect(() => place.current?.querySelector('textarea')?.focus(), []);
+  useEffect(() => formElement.current?.querySelector('textarea')?.focus(), []);
 
-  const refuse = (found: Wrong): void => {
+  const showErrors = (found: FieldErrors): void => {
     setWrong(found);
     const [first] = (['address', 'people', 'minutes', 'file'] as const).filter((name) => found[name] !== undefined);
-    place.current?.querySelector<HTMLElement>(`[name=${first}]`)?.focus();
+    formElement.current?.querySelector<HTMLElement>(`[name=${first}]`)?.focus();
   };
   const submit = async (): Promise<void> => {
-    const found = wrongIn(form);
+    const found = validateNewScenario(form);
     setError(null);
-    if (Object.keys(found).length > 0) return refuse(found);
+    if (Object.keys(found).length > 0) return showErrors(found);
     setWrong({});
     setBusy(true);
-    await ask(form).then(onAdded, (problem: unknown) => {
-      const field = problem instanceof ApiProblem ? fieldAt(problem.key) : null;
-      if (!(problem instanceof ApiProblem) || field === null) return setError(problem);
-      refuse({ [field]: sentence(problem) });
+    await createScenario(form).then(onAdded, (problem: unknown) => {
+      const field = problem instanceof ApiError ? fieldForKey(problem.key) : null;
+      if (!(problem instanceof ApiError) || field === null) return setError(problem);
+      showErrors({ [field]: sentence(problem) });
     });
     setBusy(false);
   };
-  const field = (name: Field, id: string) => ({
+  const field = (name: NewScenarioField, id: string) => ({
     id,
     name,
     autocomplete: 'off',
@@ -93,11 +95,11 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioInit) {
     'aria-describedby': `${id}-wrong`,
     onInput: ({ currentTarget: { value } }: { currentTarget: { value: string } }) => setForm((now) => ({ ...now, [name]: value })),
   });
-  const saidOf = (name: Field): string | undefined => (wrong[name] === undefined ? undefined : shown(wrong[name]));
+  const errorOf = (name: NewScenarioField): string | undefined => (wrong[name] === undefined ? undefined : displayText(wrong[name]));
   return (
     <Card title={isFirst ? 'Your first scenario' : 'New scenario'} id="new" class="new-scenario">
       <form
-        ref={place}
+        ref={formElement}
         noValidate
         class="values-form"
         onSubmit={(event) => {
@@ -106,7 +108,7 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioInit) {
         }}
       >
         <div class="wide-field">
-          <Labelled title="Address of your service" wrong={saidOf('address')}>
+          <LabeledField title="Address of your service" wrong={errorOf('address')}>
             {(id) => (
               // A textarea preserves the line breaks of a pasted command. Enter submits the form.
               <textarea
@@ -118,22 +120,24 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioInit) {
                 onKeyDown={(event) => {
                   if (event.key !== 'Enter' || event.shiftKey || event.isComposing) return;
                   event.preventDefault();
-                  place.current?.requestSubmit();
+                  formElement.current?.requestSubmit();
                 }}
               />
             )}
-          </Labelled>
+          </LabeledField>
           <p class="dim">http, https, ws, wss, sip or h323. A copied curl command works too.</p>
         </div>
-        <Labelled title="Virtual users" wrong={saidOf('people')}>
+        <LabeledField title="Virtual users" wrong={errorOf('people')}>
           {(id) => <input {...field('people', id)} type="text" inputMode="numeric" value={form.people} />}
-        </Labelled>
-        <Labelled title="Minutes" wrong={saidOf('minutes')}>
+        </LabeledField>
+        <LabeledField title="Minutes" wrong={errorOf('minutes')}>
           {(id) => <input {...field('minutes', id)} type="text" inputMode="decimal" value={form.minutes} />}
-        </Labelled>
-        <Labelled title="File" wrong={saidOf('file')}>
-          {(id) => <input {...field('file', id)} type="text" placeholder="scenario.yaml" value={form.file ?? fileFor(form.address)} />}
-        </Labelled>
+        </LabeledField>
+        <LabeledField title="File" wrong={errorOf('file')}>
+          {(id) => (
+            <input {...field('file', id)} type="text" placeholder="scenario.yaml" value={form.file ?? fileNameForUrl(form.address)} />
+          )}
+        </LabeledField>
         <div class="buttons wide-field">
           <button type="submit" class="primary" disabled={isBusy}>
             Create
@@ -141,7 +145,7 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioInit) {
           <span class="dim">This does not start a run.</span>
         </div>
       </form>
-      {error !== null && <Trouble error={error} />}
+      {error !== null && <ErrorNotice error={error} />}
       {children}
     </Card>
   );

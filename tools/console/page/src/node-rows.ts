@@ -22,13 +22,13 @@ const stateOrder: Readonly<Record<NodeRow['state'], number>> = { lost: 0, left: 
 export function cellOf(row: NodeRow, column: NodeColumn): string | number | null {
   if (column === 'state') return stateOrder[row.state];
   if (column === 'role') return `${committeeRank(row)} ${roleOf(row)}`;
-  if (column === 'cpu') return cpuShare(row);
+  if (column === 'cpu') return nodeCpuUsage(row);
   if (column === 'tainted') return row.tainted.length;
   return row[column];
 }
 
 /** Returns CPU usage as a fraction of the node's cores, which can exceed 1, or null if unknown. */
-export const cpuShare = ({ cpuCores, cores }: NodeRow): number | null => (cpuCores === null || cores <= 0 ? null : cpuCores / cores);
+export const nodeCpuUsage = ({ cpuCores, cores }: NodeRow): number | null => (cpuCores === null || cores <= 0 ? null : cpuCores / cores);
 
 const collator = new Intl.Collator('en', { numeric: true });
 

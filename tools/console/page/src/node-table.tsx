@@ -3,13 +3,13 @@
 
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { NodeRow } from '../../protocol.ts';
-import { cpuShare, findNodes, type NodeColumn, roleText, sortNodes } from './node-rows.ts';
-import { Card, Chip, Text, type Tone } from './parts.tsx';
-import { cut, formatBytes, formatCount, formatMs, formatShare, shown } from './text.ts';
+import { findNodes, type NodeColumn, nodeCpuUsage, roleText, sortNodes } from './node-rows.ts';
+import { Card, Chip, type Tone, UntrustedText } from './parts.tsx';
+import { displayText, formatBytes, formatCount, formatMs, formatShare, truncateText } from './text.ts';
 
 const ROW_PX = 32;
-const SEEN_PX = 420;
-const BEYOND = 6;
+const VIEWPORT_PX = 420;
+const OVERSCAN_ROWS = 6;
 
 const columns: ReadonlyArray<readonly [id: NodeColumn, name: string, isNumber: boolean]> = [
   ['name', 'Node', false],
@@ -29,7 +29,7 @@ const columns: ReadonlyArray<readonly [id: NodeColumn, name: string, isNumber: b
 
 const stateTone: Readonly<Record<NodeRow['state'], Tone>> = { live: 'good', candidate: 'calm', lost: 'bad', left: 'calm' };
 /** Above these limits, the load on the node begins to distort its measurements. */
-const CPU_SHARE_HIGH = 0.8;
+const CPU_USAGE_HIGH = 0.8;
 const LATENESS_HIGH_MS = 20;
 const AGE_HIGH_MS = 5000;
 
@@ -43,12 +43,12 @@ interface RowProps {
 }
 
 function Row({ row, index, hasShards, onLog }: RowProps) {
-  const cpu = cpuShare(row);
+  const cpu = nodeCpuUsage(row);
   return (
     <tr aria-rowindex={index + 2}>
       <th scope="row">
-        <button type="button" class="link" title={`Log of ${shown(row.name)}`} onClick={() => onLog(row)}>
-          {shown(cut(row.name, 28) ?? row.name)}
+        <button type="button" class="link" title={`Log of ${displayText(row.name)}`} onClick={() => onLog(row)}>
+          {displayText(truncateText(row.name, 28) ?? row.name)}
         </button>
       </th>
       <td>{roleText(row)}</td>
@@ -56,7 +56,7 @@ function Row({ row, index, hasShards, onLog }: RowProps) {
         <Chip tone={stateTone[row.state]}>{row.state}</Chip>
       </td>
       <td
-        class={`number ${high(cpu, CPU_SHARE_HIGH)}`}
+        class={`number ${high(cpu, CPU_USAGE_HIGH)}`}
         title={row.cpuCores === null ? '' : `${row.cpuCores.toFixed(2)} of ${row.cores} cores`}
       >
         {formatShare(cpu)}
@@ -69,7 +69,7 @@ function Row({ row, index, hasShards, onLog }: RowProps) {
       <td class={`number ${(row.failed ?? 0) > 0 ? 'bad' : ''}`}>{formatCount(row.failed)}</td>
       <td class={`number ${(row.errors ?? 0) > 0 ? 'bad' : ''}`}>{formatCount(row.errors)}</td>
       <td class={`number ${row.tainted.length > 0 ? 'warn' : ''}`}>
-        {row.tainted.length === 0 ? '–' : <Text text={row.tainted.join(', ')} max={18} />}
+        {row.tainted.length === 0 ? '–' : <UntrustedText text={row.tainted.join(', ')} max={18} />}
       </td>
       <td class={`number ${row.state === 'live' ? high(row.ageMs, AGE_HIGH_MS) : ''}`}>{formatMs(row.ageMs)}</td>
     </tr>
@@ -95,15 +95,15 @@ export function NodeTable({ nodes, hasShards, onLog }: NodeTableProps) {
   const shownColumns = hasShards ? columns : columns.filter(([id]) => id !== 'shards');
   const [sort, setSort] = useState<{ column: NodeColumn; isDescending: boolean }>({ column: 'state', isDescending: false });
   const [search, setSearch] = useState('');
-  const [firstSeen, setFirstSeen] = useState(0);
-  const place = useRef<HTMLDivElement>(null);
+  const [firstVisible, setFirstVisible] = useState(0);
+  const container = useRef<HTMLDivElement>(null);
   const rows = useMemo(() => sortNodes(findNodes(nodes, search), sort.column, sort.isDescending), [nodes, search, sort]);
-  const first = Math.max(0, Math.min(firstSeen, rows.length - 1) - BEYOND);
-  const last = Math.min(rows.length, firstSeen + Math.ceil(SEEN_PX / ROW_PX) + BEYOND);
+  const first = Math.max(0, Math.min(firstVisible, rows.length - 1) - OVERSCAN_ROWS);
+  const last = Math.min(rows.length, firstVisible + Math.ceil(VIEWPORT_PX / ROW_PX) + OVERSCAN_ROWS);
   const onScroll = (): void => {
-    const at = Math.floor((place.current?.scrollTop ?? 0) / ROW_PX);
+    const at = Math.floor((container.current?.scrollTop ?? 0) / ROW_PX);
     // Advance in steps of three rows, to avoid re-rendering on every scroll event.
-    setFirstSeen(at - (at % 3));
+    setFirstVisible(at - (at % 3));
   };
   const sortBy = (column: NodeColumn, isNumber: boolean): void =>
     setSort((old) => ({ column, isDescending: old.column === column ? !old.isDescending : isNumber }));
@@ -120,7 +120,7 @@ export function NodeTable({ nodes, hasShards, onLog }: NodeTableProps) {
       class="nodes"
       aside={aside}
     >
-      <div class="scroll tall" ref={place} onScroll={onScroll} tabIndex={0} role="region" aria-label="All nodes">
+      <div class="scroll tall" ref={container} onScroll={onScroll} tabIndex={0} role="region" aria-label="All nodes">
         <table aria-label="Nodes" aria-rowcount={rows.length + 1}>
           <thead>
             <tr aria-rowindex={1}>

@@ -4,13 +4,13 @@
 import { useState } from 'preact/hooks';
 import type { WatchRequest } from '../../protocol.ts';
 import { api } from './api.ts';
-import { leaveRun, type Model } from './model.ts';
-import { Text, Trouble } from './parts.tsx';
+import { leaveRun, type PageModel } from './model.ts';
+import { ErrorNotice, UntrustedText } from './parts.tsx';
 
-export function OtherRun({ started, left, session }: Pick<Model, 'started' | 'left' | 'session'>) {
+export function OtherRun({ started, replacedRun, session }: Pick<PageModel, 'started' | 'replacedRun' | 'session'>) {
   const [error, setError] = useState<unknown>(null);
   const beside = session?.canStart === true ? started?.beside : undefined;
-  if (beside === undefined && left === null) return null;
+  if (beside === undefined && replacedRun === null) return null;
   const watch = (run: WatchRequest['run']): void => {
     setError(null);
     api.watch(run).then(leaveRun, setError);
@@ -19,21 +19,21 @@ export function OtherRun({ started, left, session }: Pick<Model, 'started' | 'le
     <div class="notice warn other-run" role="alert">
       {beside === undefined ? (
         <p>
-          The page switched to another run. It previously showed <Text text={left?.scenario ?? ''} max={60} />, run{' '}
-          <Text text={left?.runId ?? ''} max={24} />.
+          The page switched to another run. It previously showed <UntrustedText text={replacedRun?.scenario ?? ''} max={60} />, run{' '}
+          <UntrustedText text={replacedRun?.runId ?? ''} max={24} />.
         </p>
       ) : (
         <p>
           {beside.isOwn
             ? 'This run was started elsewhere in the same folder. The run that this console started is still active:'
             : 'A newer run is active, started elsewhere in the same folder:'}{' '}
-          <Text text={beside.run} max={60} />{' '}
+          <UntrustedText text={beside.run} max={60} />{' '}
           <button type="button" onClick={() => watch(beside.isOwn ? 'own' : 'newest')}>
             Show it
           </button>
         </p>
       )}
-      {error !== null && <Trouble error={error} />}
+      {error !== null && <ErrorNotice error={error} />}
     </div>
   );
 }

@@ -1,16 +1,16 @@
 // The top of the Scoreboard: phase, clock, key metrics, and the planned, assigned and active load of each group.
 
 import { liveKeyMetrics } from '../../../../node/report/key-metrics.ts';
-import type { BoardView } from '../../../../node/report/summary-types.ts';
+import type { DashboardView } from '../../../../node/report/summary-types.ts';
 import type { LiveState } from '../../protocol.ts';
 import { loadKey } from './history.ts';
 import { KeyMetrics, Target } from './key-metrics.tsx';
 import { history } from './model.ts';
-import { Bar, Card, Chip, Text, type Tone } from './parts.tsx';
-import { ALL, factorOf } from './scaling.ts';
-import { formatClock, formatCount, formatMs, formatUsd, shown } from './text.ts';
+import { Bar, Card, Chip, type Tone, UntrustedText } from './parts.tsx';
+import { ALL_GROUPS_CHOICE, selectedFactor } from './scaling.ts';
+import { displayText, formatClock, formatCount, formatMs, formatUsd } from './text.ts';
 
-const phaseTone: Readonly<Record<BoardView['phase'], Tone>> = {
+const phaseTone: Readonly<Record<DashboardView['phase'], Tone>> = {
   forming: 'calm',
   claiming: 'calm',
   running: 'accent',
@@ -18,7 +18,7 @@ const phaseTone: Readonly<Record<BoardView['phase'], Tone>> = {
   sealed: 'good',
 };
 
-function Figure({ name, value, of, tone }: { name: string; value: string; of?: string; tone?: Tone | undefined }) {
+function Stat({ name, value, of, tone }: { name: string; value: string; of?: string; tone?: Tone | undefined }) {
   return (
     <div class="figure">
       <dt>{name}</dt>
@@ -57,11 +57,11 @@ export function Overview({ live, isOver }: { live: LiveState; isOver: boolean })
         </p>
         {hasBegun && <Bar share={share} label={`${Math.round(share * 100)} % of the planned time`} />}
         <p class="dim scenario">
-          <Text text={board.scenario} max={60} />
+          <UntrustedText text={board.scenario} max={60} />
           {live.runId !== null && (
             <>
               {' · run '}
-              <Text text={live.runId} max={24} />
+              <UntrustedText text={live.runId} max={24} />
             </>
           )}
         </p>
@@ -70,23 +70,23 @@ export function Overview({ live, isOver }: { live: LiveState; isOver: boolean })
         <Target addresses={board.targets} />
         <KeyMetrics metrics={liveKeyMetrics(board)} />
         <dl class="figures secondary">
-          <Figure
+          <Stat
             name="Virtual users"
             value={formatCount(board.endpointsActive)}
             of={`of ${formatCount(board.endpointsPlanned)} planned`}
             tone={isShort ? 'warn' : undefined}
           />
-          <Figure
+          <Stat
             name="Nodes"
             value={formatCount(board.nodesLive)}
             of={`of ${formatCount(board.nodesExpected)}`}
             tone={board.nodesLive < board.nodesExpected && !isOver ? 'warn' : undefined}
           />
-          <Figure name="Errors" value={formatCount(errors)} of="per second" tone={errors > 0 ? 'bad' : undefined} />
+          <Stat name="Errors" value={formatCount(errors)} of="per second" tone={errors > 0 ? 'bad' : undefined} />
           {/* A single machine has no other node to take over, and creates no cloud instances. */}
-          {!isOneMachine && <Figure name="Coordinator" value={shown(coordinator ?? '–')} of={`term ${term}${votersText(board)}`} />}
+          {!isOneMachine && <Stat name="Coordinator" value={displayText(coordinator ?? '–')} of={`term ${term}${votersText(board)}`} />}
           {(!isOneMachine || board.spending !== null) && (
-            <Figure name="Cost so far" value={formatUsd(board.spending?.usd)} {...costOf(board.spending)} />
+            <Stat name="Cost so far" value={formatUsd(board.spending?.usd)} {...costOf(board.spending)} />
           )}
         </dl>
       </div>
@@ -94,22 +94,22 @@ export function Overview({ live, isOver }: { live: LiveState; isOver: boolean })
   );
 }
 
-const votersText = ({ voters }: BoardView): string =>
+const votersText = ({ voters }: DashboardView): string =>
   voters === undefined ? '' : ` · ${voters.filter(({ isLive }) => isLive).length} of ${voters.length} voters`;
 
 const SCALED_SHOWN = 4;
 
 /** Returns the active scale factors, overall or by group. The dashboard's note has only the latest one. */
 function scaled(factors: LiveState['factors']): string[] {
-  const all = factorOf(factors, ALL);
+  const all = selectedFactor(factors, ALL_GROUPS_CHOICE);
   if (all !== null) return all === 1 ? [] : [`load ×${formatCount(all)}`];
   return factors
     .filter(({ factor }) => factor !== 1)
     .slice(0, SCALED_SHOWN)
-    .map(({ group, factor }) => `${shown(group)} ×${formatCount(factor)}`);
+    .map(({ group, factor }) => `${displayText(group)} ×${formatCount(factor)}`);
 }
 
-function costOf(spending: BoardView['spending']): { of: string; tone?: Tone } {
+function costOf(spending: DashboardView['spending']): { of: string; tone?: Tone } {
   if (spending === null) return { of: 'no prices known' };
   const { usd, usdPerHour, limitUsd, usdAtEnd } = spending;
   // Projected at the current hourly cost until all instances have shut down.
@@ -120,13 +120,13 @@ function costOf(spending: BoardView['spending']): { of: string; tone?: Tone } {
   return { of, tone: usd >= limitUsd ? 'bad' : 'warn' };
 }
 
-export function Troubles({ board }: { board: BoardView }) {
+export function Alerts({ board }: { board: DashboardView }) {
   if (board.troubles.length === 0) return null;
   return (
     <ul class="troubles" aria-label="Current problems">
       {board.troubles.map(({ level, text }) => (
         <li key={text} class={level === 'error' ? 'bad' : 'warn'}>
-          <Text text={text} max={240} />
+          <UntrustedText text={text} max={240} />
         </li>
       ))}
     </ul>
@@ -144,7 +144,7 @@ function ownedNow(group: string): number | null {
   return newest.length === 0 ? null : Math.max(...newest);
 }
 
-export function Groups({ board }: { board: BoardView }) {
+export function GroupTable({ board }: { board: DashboardView }) {
   return (
     <Card title="Groups" class="groups">
       <div class="scroll">
@@ -179,7 +179,7 @@ export function Groups({ board }: { board: BoardView }) {
             {board.groups.map(({ group, type, active, planned, peak, ratePerS, p95Ms, errorsPerS }) => (
               <tr key={group}>
                 <th scope="row">
-                  <Text text={group} max={32} /> <span class="dim">{shown(type)}</span>
+                  <UntrustedText text={group} max={32} /> <span class="dim">{displayText(type)}</span>
                 </th>
                 <td class="wide">
                   <Bar

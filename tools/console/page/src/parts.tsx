@@ -3,30 +3,32 @@
 
 import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { ApiProblem } from './api.ts';
+import { ApiError } from './api.ts';
 import { after } from './browser.ts';
-import { cut, pieces, shown } from './text.ts';
+import { breakableSegments, displayText, truncateText } from './text.ts';
 
 /** Maximum length of expanded text. Browsers are slow to lay out longer lines. */
-const WHOLE_MAX = 20_000;
+const EXPANDED_LENGTH_MAX = 20_000;
 const COMMAND_MAX = 2000;
 
-const Pieces = ({ text }: { text: string }) => <>{pieces(text).flatMap((piece, at) => (at === 0 ? [piece] : [<wbr key={at} />, piece]))}</>;
+const BreakableText = ({ text }: { text: string }) => (
+  <>{breakableSegments(text).flatMap((piece, at) => (at === 0 ? [piece] : [<wbr key={at} />, piece]))}</>
+);
 
 /** Renders untrusted text with visible control characters. Text longer than `max` is truncated and can be expanded. */
-export function Text({ text, max = 200 }: { text: string; max?: number }) {
+export function UntrustedText({ text, max = 200 }: { text: string; max?: number }) {
   const [isWhole, setWhole] = useState(false);
-  const short = cut(text, max);
+  const short = truncateText(text, max);
   if (short === null) {
     return (
       <span class="foreign">
-        <Pieces text={shown(text, max)} />
+        <BreakableText text={displayText(text, max)} />
       </span>
     );
   }
   return (
     <span class="foreign">
-      <Pieces text={isWhole ? shown(text, WHOLE_MAX) : shown(short, max)} />
+      <BreakableText text={isWhole ? displayText(text, EXPANDED_LENGTH_MAX) : displayText(short, max)} />
       <button type="button" class="link" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>
         {isWhole ? 'less' : `… ${text.length - short.length} more`}
       </button>
@@ -63,7 +65,7 @@ export function Bar({ share, mark, tone = 'accent', label }: { share: number; ma
 }
 
 /** A command line with a copy button. */
-export function Command({ command }: { command: string }) {
+export function CommandLine({ command }: { command: string }) {
   const [isCopied, setCopied] = useState(false);
   const copy = (): void => {
     navigator.clipboard.writeText(command).then(
@@ -76,24 +78,24 @@ export function Command({ command }: { command: string }) {
   };
   return (
     <span class="command">
-      <code>{shown(command, COMMAND_MAX)}</code>
-      <button type="button" class="small" onClick={copy} aria-label={`Copy the command ${shown(command)}`}>
+      <code>{displayText(command, COMMAND_MAX)}</code>
+      <button type="button" class="small" onClick={copy} aria-label={`Copy the command ${displayText(command)}`}>
         {isCopied ? 'Copied' : 'Copy'}
       </button>
     </span>
   );
 }
 
-export function Trouble({ error }: { error: unknown }) {
+export function ErrorNotice({ error }: { error: unknown }) {
   const message = error instanceof Error ? error.message : String(error);
-  const hint = error instanceof ApiProblem ? error.hint : '';
+  const hint = error instanceof ApiError ? error.hint : '';
   return (
     <p class="notice bad" role="alert">
-      <Text text={message} />
+      <UntrustedText text={message} />
       {hint !== '' && (
         <span class="dim">
           {' '}
-          — <Text text={hint} />
+          — <UntrustedText text={hint} />
         </span>
       )}
     </p>

@@ -3,38 +3,38 @@
 
 import { inNextFrame } from './browser.ts';
 import { chartWindow } from './model.ts';
-import { onTheme } from './theme.ts';
+import { onThemeChange } from './theme.ts';
 
 export interface Drawer {
   /** `widthPx` is the container width in CSS pixels. */
   draw(widthPx: number): void;
   /** Called when the theme changes. */
-  look?(): void;
+  onThemeChange?(): void;
 }
 
-export function keepDrawn(place: HTMLElement, drawer: Drawer): { ask(): void; stop(): void } {
-  let isSeen = true;
-  let width = place.clientWidth;
+export function observeAndRedraw(container: HTMLElement, drawer: Drawer): { ask(): void; stop(): void } {
+  let isVisible = true;
+  let width = container.clientWidth;
   const frame = inNextFrame(() => {
     if (width > 0) drawer.draw(width);
   });
   const ask = (): void => {
-    if (isSeen) frame.ask();
+    if (isVisible) frame.ask();
   };
-  const sizes = new ResizeObserver(() => {
-    if (place.clientWidth === width) return;
-    width = place.clientWidth;
+  const resizeObserver = new ResizeObserver(() => {
+    if (container.clientWidth === width) return;
+    width = container.clientWidth;
     ask();
   });
-  const sights = new IntersectionObserver((entries) => {
-    isSeen = entries.at(-1)?.isIntersecting ?? true;
+  const visibilityObserver = new IntersectionObserver((entries) => {
+    isVisible = entries.at(-1)?.isIntersecting ?? true;
     ask();
   });
-  sizes.observe(place);
-  sights.observe(place);
+  resizeObserver.observe(container);
+  visibilityObserver.observe(container);
   const stopWindow = chartWindow.listen(ask);
-  const stopTheme = onTheme(() => {
-    drawer.look?.();
+  const stopTheme = onThemeChange(() => {
+    drawer.onThemeChange?.();
     ask();
   });
   ask();
@@ -42,8 +42,8 @@ export function keepDrawn(place: HTMLElement, drawer: Drawer): { ask(): void; st
     ask,
     stop() {
       frame.cancel();
-      sizes.disconnect();
-      sights.disconnect();
+      resizeObserver.disconnect();
+      visibilityObserver.disconnect();
       stopWindow();
       stopTheme();
     },

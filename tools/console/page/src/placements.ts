@@ -1,9 +1,9 @@
 // Converts between the fields of the instances form and the arguments of `--on` and `--mix`. The server validates the
 // arguments.
 
-import type { MachinesRequest } from '../../protocol.ts';
+import type { InstancesRequest } from '../../protocol.ts';
 
-export interface Placement {
+export interface PlacementRow {
   readonly cloud: string;
   /** May include zones, as in us-east-1/us-east-1a. */
   readonly region: string;
@@ -14,32 +14,32 @@ export interface Placement {
 }
 
 /** Where a run executes: locally, on specific instances, or on the cheapest mix. */
-export type Where = 'here' | 'on' | 'mix';
+export type RunLocation = 'here' | 'on' | 'mix';
 
-export interface Machines {
-  readonly where: Where;
-  readonly on: readonly Placement[];
+export interface InstancesFormValues {
+  readonly where: RunLocation;
+  readonly on: readonly PlacementRow[];
   /** The regions of a mix. Only `cloud` and `region` are used. */
-  readonly mix: readonly Placement[];
+  readonly mix: readonly PlacementRow[];
   readonly spotSharePercent: string;
   readonly host: string;
   readonly maxCostUsd: string;
 }
 
-export const newPlacement = (cloud: string): Placement => ({ cloud, region: '', machineType: '', count: '1', market: '' });
-export const nowhereElse: Machines = { where: 'here', on: [], mix: [], spotSharePercent: '0', host: '', maxCostUsd: '' };
+export const newPlacement = (cloud: string): PlacementRow => ({ cloud, region: '', machineType: '', count: '1', market: '' });
+export const localOnly: InstancesFormValues = { where: 'here', on: [], mix: [], spotSharePercent: '0', host: '', maxCostUsd: '' };
 
-export const onWord = ({ cloud, region, machineType, count, market }: Placement): string =>
+export const formatOnArgument = ({ cloud, region, machineType, count, market }: PlacementRow): string =>
   `${cloud}:${region.trim()}:${machineType.trim()}=${count.trim()}${market === '' ? '' : `@${market}`}`;
 
-export function placementOf(word: string): Placement {
+export function parsePlacementRow(word: string): PlacementRow {
   const [, cloud = '', region = '', machineType = '', count = '', market = ''] =
     /^([^:]*):([^:]*)(?::([^=]*)=([^@]*)(?:@(.*))?)?$/.exec(word) ?? [];
   return { cloud, region, machineType, count, market: market === 'spot' || market === 'spot+' ? market : '' };
 }
 
 /** Incomplete rows are ignored. */
-const isNamed = ({ region, machineType }: Placement): boolean => region.trim() !== '' && machineType.trim() !== '';
+const isComplete = ({ region, machineType }: PlacementRow): boolean => region.trim() !== '' && machineType.trim() !== '';
 
 const amount = (text: string): number | null => {
   const value = Number(text);
@@ -47,11 +47,18 @@ const amount = (text: string): number | null => {
 };
 
 /** Returns undefined for a local run. */
-export function requestOf({ where, on, mix, spotSharePercent, host, maxCostUsd }: Machines): MachinesRequest | undefined {
+export function toInstancesRequest({
+  where,
+  on,
+  mix,
+  spotSharePercent,
+  host,
+  maxCostUsd,
+}: InstancesFormValues): InstancesRequest | undefined {
   if (where === 'here') return undefined;
   const share = Math.round(Number(spotSharePercent));
   return {
-    on: where === 'on' ? on.filter(isNamed).map(onWord) : [],
+    on: where === 'on' ? on.filter(isComplete).map(formatOnArgument) : [],
     mix: where === 'mix' ? mix.filter(({ region }) => region.trim() !== '').map(({ cloud, region }) => `${cloud}:${region.trim()}`) : [],
     spotSharePercent: where === 'mix' && share >= 0 && share <= 100 ? share : 0,
     host: host.trim() === '' ? null : host.trim(),
@@ -60,13 +67,13 @@ export function requestOf({ where, on, mix, spotSharePercent, host, maxCostUsd }
 }
 
 /** Converts a request to form values. */
-export function machinesOf(request: MachinesRequest | undefined): Machines {
-  if (request === undefined) return nowhereElse;
+export function toInstancesForm(request: InstancesRequest | undefined): InstancesFormValues {
+  if (request === undefined) return localOnly;
   const { on, mix, spotSharePercent, host, maxCostUsd } = request;
   return {
     where: mix.length > 0 ? 'mix' : 'on',
-    on: on.map(placementOf),
-    mix: mix.map(placementOf),
+    on: on.map(parsePlacementRow),
+    mix: mix.map(parsePlacementRow),
     spotSharePercent: String(spotSharePercent),
     host: host ?? '',
     maxCostUsd: maxCostUsd === null ? '' : String(maxCostUsd),

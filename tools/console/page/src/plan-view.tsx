@@ -2,21 +2,21 @@
 // an invalid scenario, it lists the problems by line.
 
 import { useState } from 'preact/hooks';
-import type { MachinesPlan, PlanView, ProblemView } from '../../protocol.ts';
+import type { InstancesPlan, PlanView, ProblemView } from '../../protocol.ts';
 import { CostTable } from './cost-table.tsx';
 import { Grid } from './grid.tsx';
-import { Bar, Card, Command, Text } from './parts.tsx';
+import { Bar, Card, CommandLine, UntrustedText } from './parts.tsx';
 import { SmallCurve } from './small-curve.tsx';
-import { formatClock, formatCount, formatShare, shown } from './text.ts';
+import { displayText, formatClock, formatCount, formatShare } from './text.ts';
 
-interface ProblemsInit {
+interface ProblemsProps {
   readonly problems: readonly ProblemView[];
   /** The equivalent command line. */
   readonly command: string;
   readonly onGoTo: (problem: ProblemView) => void;
 }
 
-export function Problems({ problems, command, onGoTo }: ProblemsInit) {
+export function ProblemList({ problems, command, onGoTo }: ProblemsProps) {
   return (
     <>
       <ul class="problems" aria-label="Scenario problems">
@@ -27,30 +27,30 @@ export function Problems({ problems, command, onGoTo }: ProblemsInit) {
               <button type="button" class="link" disabled={line === null} onClick={() => onGoTo(problem)}>
                 {line === null ? 'file' : `line ${line}`}
               </button>{' '}
-              <Text text={message} max={300} />
+              <UntrustedText text={message} max={300} />
               {key !== null && (
                 <>
                   {' '}
-                  <code>{shown(key)}</code>
+                  <code>{displayText(key)}</code>
                 </>
               )}
               {hint !== null && (
                 <p class="dim">
-                  <Text text={hint} max={300} />
+                  <UntrustedText text={hint} max={300} />
                 </p>
               )}
             </li>
           );
         })}
       </ul>
-      <Command command={command} />
+      <CommandLine command={command} />
     </>
   );
 }
 
-type GoodPlan = Extract<PlanView, { ok: true }>;
+type ValidPlan = Extract<PlanView, { ok: true }>;
 
-export function Plan({ plan }: { plan: GoodPlan }) {
+export function PlanCard({ plan }: { plan: ValidPlan }) {
   const { durationMs, endpointCount, activeMax, meetingCount, shardCount, groups, curve, nodes, unplaceable, machines } = plan;
   const figures: ReadonlyArray<readonly [string, string]> = [
     ['Duration', formatClock(durationMs)],
@@ -65,7 +65,7 @@ export function Plan({ plan }: { plan: GoodPlan }) {
         <ul class="troubles" aria-label="Load that cannot be placed">
           {unplaceable.map((reason) => (
             <li key={reason} class="bad">
-              <Text text={reason} max={300} />
+              <UntrustedText text={reason} max={300} />
             </li>
           ))}
         </ul>
@@ -86,20 +86,20 @@ export function Plan({ plan }: { plan: GoodPlan }) {
         texts={2}
         rows={groups.map(({ name, type, peak, cores }) => [name, type, formatCount(peak), cores.toFixed(2)])}
       />
-      {plan.faults !== undefined && <Named title="Faults" texts={plan.faults} max={300} />}
-      {machines !== null && <Rented machines={machines} />}
+      {plan.faults !== undefined && <CodeList title="Faults" texts={plan.faults} max={300} />}
+      {machines !== null && <LaunchCost machines={machines} />}
       {nodes.length > 0 && <Nodes nodes={nodes} />}
       <div class="columns plain">
-        <Named title="Targets" texts={plan.targets} />
-        <Named title="Thresholds" texts={plan.thresholds} />
+        <CodeList title="Targets" texts={plan.targets} />
+        <CodeList title="Thresholds" texts={plan.thresholds} />
       </div>
-      <Command command={plan.command} />
+      <CommandLine command={plan.command} />
     </Card>
   );
 }
 
 /** The instances of a launch and their cost. Problems with them are shown next to the start button. */
-function Rented({ machines: { on, cost } }: { machines: MachinesPlan }) {
+function LaunchCost({ machines: { on, cost } }: { machines: InstancesPlan }) {
   return (
     <>
       <h3>Cost</h3>
@@ -108,7 +108,7 @@ function Rented({ machines: { on, cost } }: { machines: MachinesPlan }) {
         <ul class="codes" aria-label="Instances">
           {on.map((word) => (
             <li key={word}>
-              <code>--on {shown(word)}</code>
+              <code>--on {displayText(word)}</code>
             </li>
           ))}
         </ul>
@@ -117,9 +117,9 @@ function Rented({ machines: { on, cost } }: { machines: MachinesPlan }) {
   );
 }
 
-const ROWS_FIRST = 24;
+const INITIAL_ROWS = 24;
 
-function Nodes({ nodes }: Pick<GoodPlan, 'nodes'>) {
+function Nodes({ nodes }: Pick<ValidPlan, 'nodes'>) {
   const [isAll, setAll] = useState(false);
   return (
     <>
@@ -145,12 +145,12 @@ function Nodes({ nodes }: Pick<GoodPlan, 'nodes'>) {
             </tr>
           </thead>
           <tbody>
-            {(isAll ? nodes : nodes.slice(0, ROWS_FIRST)).map(({ name, shards, peak, cores, capacityCores }) => {
+            {(isAll ? nodes : nodes.slice(0, INITIAL_ROWS)).map(({ name, shards, peak, cores, capacityCores }) => {
               const share = cores / Math.max(1e-9, capacityCores);
               return (
                 <tr key={name}>
                   <th scope="row">
-                    <Text text={name} max={32} />
+                    <UntrustedText text={name} max={32} />
                   </th>
                   <td class="number">{shards}</td>
                   <td class="number">{formatCount(peak)}</td>
@@ -168,7 +168,7 @@ function Nodes({ nodes }: Pick<GoodPlan, 'nodes'>) {
           </tbody>
         </table>
       </div>
-      {!isAll && nodes.length > ROWS_FIRST && (
+      {!isAll && nodes.length > INITIAL_ROWS && (
         <button type="button" class="link" onClick={() => setAll(true)}>
           Show all {nodes.length}
         </button>
@@ -177,7 +177,7 @@ function Nodes({ nodes }: Pick<GoodPlan, 'nodes'>) {
   );
 }
 
-function Named({ title, texts, max = 90 }: { title: string; texts: readonly string[]; max?: number }) {
+function CodeList({ title, texts, max = 90 }: { title: string; texts: readonly string[]; max?: number }) {
   return (
     <div>
       <h3>{title}</h3>
@@ -188,7 +188,7 @@ function Named({ title, texts, max = 90 }: { title: string; texts: readonly stri
           {texts.map((text) => (
             <li key={text}>
               <code>
-                <Text text={text} max={max} />
+                <UntrustedText text={text} max={max} />
               </code>
             </li>
           ))}

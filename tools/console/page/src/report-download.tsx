@@ -3,7 +3,7 @@
 
 import { useState } from 'preact/hooks';
 import { api } from './api.ts';
-import { Trouble } from './parts.tsx';
+import { ErrorNotice } from './parts.tsx';
 
 function save(content: Blob, fileName: string): void {
   const link = Object.assign(document.createElement('a'), { href: URL.createObjectURL(content), download: fileName });
@@ -27,7 +27,7 @@ export function ReportDownload({ id, runId }: { id: string | null; runId: string
       <button type="button" aria-busy={isBusy} onClick={() => void download()}>
         {isBusy ? 'Building the report…' : 'Download HTML report'}
       </button>
-      {error !== null && <Trouble error={error} />}
+      {error !== null && <ErrorNotice error={error} />}
     </div>
   );
 }

@@ -2,8 +2,8 @@
 // metrics, errors, nodes and events.
 
 import type { ComponentChildren } from 'preact';
-import { exitWords } from '../../../../node/base/errors.ts';
-import { firstReason } from '../../../../node/report/first-reason.ts';
+import { describeExit } from '../../../../node/base/errors.ts';
+import { mainReasonOf } from '../../../../node/report/first-reason.ts';
 import { keyMetrics } from '../../../../node/report/key-metrics.ts';
 import type { CategorySummary, Summary } from '../../../../node/report/summary-types.ts';
 import { formatDuration } from '../../../../node/report/units.ts';
@@ -13,12 +13,12 @@ import { isCutShort, outcomeOf } from '../../../../node/report/view/outcome.ts';
 import { artifactStateText, errorTable, eventTable, fileTable, loadTable, secondaryMetrics } from '../../../../node/report/view/run.ts';
 import type { RunRow } from '../../protocol.ts';
 import { TableCard, TableView } from './grid.tsx';
-import { ImpactOfRun, StillBroken } from './impact.tsx';
+import { ImpactOfRun, UnhealedFaults } from './impact.tsx';
 import { KeyMetrics, Target } from './key-metrics.tsx';
-import { Card, Chip, Text, type Tone } from './parts.tsx';
+import { Card, Chip, type Tone, UntrustedText } from './parts.tsx';
 import { RequestsOfRun } from './requests.tsx';
 import { SmallCurve } from './small-curve.tsx';
-import { shown } from './text.ts';
+import { displayText } from './text.ts';
 import { Thresholds } from './thresholds.tsx';
 
 export const outcomeTone: Readonly<Record<ReturnType<typeof outcomeOf<RunRow['verdict']>>, Tone>> = {
@@ -43,21 +43,21 @@ export function ReportView({
   const { run, verdict, load, errors, nodes, events, artifacts } = summary;
   const loadSection = loadTable(summary);
   const outcome = outcomeOf(verdict);
-  const first = firstReason(summary);
+  const first = mainReasonOf(summary);
   return (
-    <article class="report" aria-label={`Report of run ${shown(run.runId)}`}>
-      <StillBroken summary={summary} />
+    <article class="report" aria-label={`Report of run ${displayText(run.runId)}`}>
+      <UnhealedFaults summary={summary} />
       <section class="card overview">
         <div class="clock">
           <div class="clock-head">
             <Chip tone={outcomeTone[outcome]}>{outcome}</Chip>
             {run.madeAloneBy !== undefined && (
               <strong class="warn">
-                measured by <Text text={run.madeAloneBy} max={40} /> only
+                measured by <UntrustedText text={run.madeAloneBy} max={40} /> only
               </strong>
             )}
             <span class="dim">
-              {verdict.exit === verdict.verdict ? '' : `${exitWords(verdict.exit)}, `}exit code {verdict.exitCode}
+              {verdict.exit === verdict.verdict ? '' : `${describeExit(verdict.exit)}, `}exit code {verdict.exitCode}
             </span>
           </div>
           <p class="time">
@@ -65,7 +65,7 @@ export function ReportView({
             {isCutShort(run) && <small> of {formatDuration(run.plannedDurationMs)}</small>}
           </p>
           <p class="dim scenario">
-            <Text text={run.scenario} max={60} /> · run <Text text={run.runId} max={24} />
+            <UntrustedText text={run.scenario} max={60} /> · run <UntrustedText text={run.runId} max={24} />
             {run.startedWallMs === null ? '' : ` · ${new Date(run.startedWallMs).toLocaleString()}`}
           </p>
           {download}
@@ -80,14 +80,14 @@ export function ReportView({
         <ul class="troubles" aria-label="Reasons">
           {verdict.reasons.map(({ code, message, level }) => (
             <li key={code} class={level === 'fail' ? 'bad' : level === 'taint' ? 'warn' : 'note'}>
-              <Text text={message} max={300} />
+              <UntrustedText text={message} max={300} />
             </li>
           ))}
         </ul>
       )}
-      {first.remedy !== null && (
+      {first.hint !== null && (
         <p class="notice calm">
-          <Text text={`${first.text}. What to do: ${first.remedy}`} max={600} />
+          <UntrustedText text={`${first.text}. What to do: ${first.hint}`} max={600} />
         </p>
       )}
       <ImpactOfRun summary={summary} />
@@ -121,7 +121,7 @@ export function ReportView({
         <TableView caption="Files" table={fileTable(summary)} />
         {artifacts !== undefined && (
           <p class="dim">
-            <Text text={artifacts.store} />: {artifactStateText(artifacts)}
+            <UntrustedText text={artifacts.store} />: {artifactStateText(artifacts)}
           </p>
         )}
       </Card>
@@ -132,7 +132,7 @@ export function ReportView({
 function Category({ category, metrics }: CategorySummary) {
   const { trends, scores, scalars } = metricTables(metrics);
   return (
-    <Card title={`Metrics: ${shown(category)}`} id={`metrics-${category.replace(/\W+/g, '-')}`}>
+    <Card title={`Metrics: ${displayText(category)}`} id={`metrics-${category.replace(/\W+/g, '-')}`}>
       {trends.rows.length > 0 && <TableView caption="Latencies" table={trends} />}
       {scores.rows.length > 0 && <TableView caption="Scores" table={scores} />}
       {scalars.rows.length > 0 && <TableView caption="Counters and rates" table={scalars} />}

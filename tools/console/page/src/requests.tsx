@@ -1,6 +1,6 @@
 // The table of requests in the live view and in the report. A run whose endpoints make no requests has no such table.
 
-import { type BoardView, RECENT_S, type Summary } from '../../../../node/report/summary-types.ts';
+import { type DashboardView, RECENT_S, type Summary } from '../../../../node/report/summary-types.ts';
 import { formatCount, formatPercent, formatRate } from '../../../../node/report/units.ts';
 import { latencyText, requestTable } from '../../../../node/report/view/requests.ts';
 import { buildTable, NONE } from '../../../../node/report/view/table.ts';
@@ -8,7 +8,7 @@ import { TableCard } from './grid.tsx';
 
 const ROWS_FIRST = 12;
 
-export function RequestsNow({ requests = [] }: Pick<BoardView, 'requests'>) {
+export function RequestsNow({ requests = [] }: Pick<DashboardView, 'requests'>) {
   const table = buildTable(requests, [
     { title: 'request', kind: 'text', cell: ({ name }) => name },
     { title: 'type', kind: 'text', isNote: true, cell: ({ type }) => type },

@@ -2,23 +2,23 @@
 
 import { useEffect, useState } from 'preact/hooks';
 
-function wordsOf(hash: string): string[] {
+function segmentsOf(hash: string): string[] {
   return hash
     .replace(/^#\/?/, '')
     .split('/')
     .filter(Boolean)
-    .map((word) => {
+    .map((segment) => {
       try {
-        return decodeURIComponent(word);
+        return decodeURIComponent(segment);
       } catch {
         // Keep a segment with a malformed percent escape unchanged.
-        return word;
+        return segment;
       }
     });
 }
 
-export function goTo(...words: readonly string[]): void {
-  location.hash = `/${words.map(encodeURIComponent).join('/')}`;
+export function goTo(...segments: readonly string[]): void {
+  location.hash = `/${segments.map(encodeURIComponent).join('/')}`;
 }
 
 export function useRoute(): string[] {
@@ -28,5 +28,5 @@ export function useRoute(): string[] {
     addEventListener('hashchange', listener);
     return () => removeEventListener('hashchange', listener);
   }, []);
-  return wordsOf(hash);
+  return segmentsOf(hash);
 }

@@ -2,24 +2,24 @@
 // so it can be bookmarked and shared.
 
 import { useEffect, useState } from 'preact/hooks';
-import { words } from '../../../../node/base/shell-words.ts';
+import { shellJoin } from '../../../../node/base/shell-words.ts';
 import type { Summary } from '../../../../node/report/summary-types.ts';
 import { formatDuration } from '../../../../node/report/units.ts';
 import { outcomeOf } from '../../../../node/report/view/outcome.ts';
 import { olderFirst } from '../../../../node/report/view/run-pairs.ts';
 import type { RunRow } from '../../protocol.ts';
-import { Again } from './again.tsx';
-import { ApiProblem, api } from './api.ts';
-import { type ChartedRun, storedRun } from './charted-run.ts';
-import { Compared } from './compared.tsx';
+import { RerunDialog } from './again.tsx';
+import { ApiError, api } from './api.ts';
+import { type ChartedRun, createStoredChartedRun } from './charted-run.ts';
+import { RunComparison } from './compared.tsx';
 import { EndedRun } from './ended-run.tsx';
-import { useFreshness } from './freshness.ts';
-import { change, useModel } from './model.ts';
-import { Card, Chip, Command, Loading, Text, Trouble } from './parts.tsx';
+import { useRefreshKey } from './freshness.ts';
+import { updateModel, useModel } from './model.ts';
+import { Card, Chip, CommandLine, ErrorNotice, Loading, UntrustedText } from './parts.tsx';
 import { outcomeTone } from './report.tsx';
 import { ReportDownload } from './report-download.tsx';
 import { goTo } from './route.ts';
-import { NONE, shown } from './text.ts';
+import { displayText, NONE } from './text.ts';
 
 interface Loaded<T> {
   readonly value: T | null;
@@ -27,7 +27,7 @@ interface Loaded<T> {
 }
 
 /** Loads a value. A change of `key` clears and reloads it; a change of `fresh` reloads it while the old value stays visible. */
-function useLoaded<T>(key: string, ask: () => Promise<T>, fresh = ''): Loaded<T> {
+function useLoaded<T>(key: string, load: () => Promise<T>, fresh = ''): Loaded<T> {
   const [loaded, setLoaded] = useState<Loaded<T>>({ value: null, error: null });
   // The key identifies the requested value.
   useEffect(() => {
@@ -35,7 +35,7 @@ function useLoaded<T>(key: string, ask: () => Promise<T>, fresh = ''): Loaded<T>
   }, [key]);
   useEffect(() => {
     let isWanted = true;
-    ask().then(
+    load().then(
       (value) => isWanted && setLoaded({ value, error: null }),
       (error: unknown) => isWanted && setLoaded(({ value }) => ({ value, error })),
     );
@@ -46,7 +46,7 @@ function useLoaded<T>(key: string, ask: () => Promise<T>, fresh = ''): Loaded<T>
   return loaded;
 }
 
-export function Runs({ path }: { path: readonly string[] }) {
+export function RunsTab({ path }: { path: readonly string[] }) {
   const [first, second] = path;
   if (first !== undefined && second !== undefined) return <Comparison left={first} right={second} />;
   if (first !== undefined) return <OneRun id={first} />;
@@ -54,7 +54,7 @@ export function Runs({ path }: { path: readonly string[] }) {
 }
 
 function RunList() {
-  const { value: runs, error } = useLoaded('runs', api.runs, useFreshness());
+  const { value: runs, error } = useLoaded('runs', api.runs, useRefreshKey());
   const { session } = useModel();
   const [chosen, setChosen] = useState<readonly string[]>([]);
   const [again, setAgain] = useState<string | null>(null);
@@ -72,8 +72,8 @@ function RunList() {
   return (
     <Card title="Runs" aside={aside}>
       {runs === null && error === null && <Loading what="runs" />}
-      {error !== null && <Trouble error={error} />}
-      {problem !== null && <Trouble error={problem} />}
+      {error !== null && <ErrorNotice error={error} />}
+      {problem !== null && <ErrorNotice error={problem} />}
       {runs?.length === 0 && <p class="dim">No runs yet.</p>}
       {runs !== null && runs.length > 0 && (
         <div class="scroll">
@@ -109,12 +109,12 @@ function RunList() {
           </table>
         </div>
       )}
-      {again !== null && <Again id={again} onStart={(agreedUsd) => start(again, agreedUsd)} onClose={() => setAgain(null)} />}
+      {again !== null && <RerunDialog id={again} onStart={(agreedUsd) => start(again, agreedUsd)} onClose={() => setAgain(null)} />}
     </Card>
   );
 }
 
-interface RunInit {
+interface RunProps {
   readonly run: RunRow;
   readonly isChosen: boolean;
   readonly onToggle: () => void;
@@ -125,7 +125,7 @@ interface RunInit {
 /** A short format leaves room for the verdict on narrow screens. */
 const START_STYLE = { dateStyle: 'short', timeStyle: 'short' } as const;
 
-function Run({ run, isChosen, onToggle, onAgain }: RunInit) {
+function Run({ run, isChosen, onToggle, onAgain }: RunProps) {
   const { isKept } = run;
   const { id, scenario, startedWallMs, durationMs, verdict, exitCode, reason } = run;
   const outcome = outcomeOf(run);
@@ -133,7 +133,7 @@ function Run({ run, isChosen, onToggle, onAgain }: RunInit) {
   return (
     <tr>
       <td>
-        <input type="checkbox" checked={isChosen} disabled={!hasReport} aria-label={`Compare ${shown(id)}`} onChange={onToggle} />
+        <input type="checkbox" checked={isChosen} disabled={!hasReport} aria-label={`Compare ${displayText(id)}`} onChange={onToggle} />
       </td>
       <td class="verdict">
         <Chip tone={outcomeTone[outcome]}>{outcome}</Chip>
@@ -141,21 +141,21 @@ function Run({ run, isChosen, onToggle, onAgain }: RunInit) {
       </td>
       <th scope="row">
         {hasReport ? (
-          <a href={`#/runs/${encodeURIComponent(id)}`} title={shown(id)}>
-            {shown(scenario, 60)}
+          <a href={`#/runs/${encodeURIComponent(id)}`} title={displayText(id)}>
+            {displayText(scenario, 60)}
           </a>
         ) : (
-          <Text text={scenario} max={48} />
+          <UntrustedText text={scenario} max={48} />
         )}
       </th>
       <td class="when nowrap">{startedWallMs === null ? NONE : new Date(startedWallMs).toLocaleString([], START_STYLE)}</td>
       <td class="length number">{durationMs === 0 ? NONE : formatDuration(durationMs)}</td>
       <td class="reason">
-        <Text text={reason} max={100} />
+        <UntrustedText text={reason} max={100} />
       </td>
       <td class="again">
         {isKept && onAgain !== null && (
-          <button type="button" class="small" aria-label={`Run ${shown(id)} again`} onClick={onAgain}>
+          <button type="button" class="small" aria-label={`Run ${displayText(id)} again`} onClick={onAgain}>
             Again…
           </button>
         )}
@@ -171,34 +171,34 @@ const Back = () => (
 );
 
 /** Loads a stored run. It has no timeline if it never started or was coordinated on another machine. */
-async function storedOf(id: string): Promise<{ summary: Summary; run: ChartedRun | null }> {
+async function loadStoredRun(id: string): Promise<{ summary: Summary; run: ChartedRun | null }> {
   const [summary, timeline] = await Promise.all([api.summary(id), api.runTimeline(id).catch(noTimeline)]);
-  return { summary, run: timeline === null ? null : storedRun(timeline, summary) };
+  return { summary, run: timeline === null ? null : createStoredChartedRun(timeline, summary) };
 }
 
 function noTimeline(error: unknown): null {
-  if (error instanceof ApiProblem && error.code === 'QUILT_NO_TIMELINE') return null;
+  if (error instanceof ApiError && error.code === 'QUILT_NO_TIMELINE') return null;
   throw error;
 }
 
 /** Makes the browser tab's title describe the open view instead of the watched run. */
-function useReading(what: string): void {
+function useViewingLabel(what: string): void {
   useEffect(() => {
-    change({ reading: what });
-    return () => change({ reading: null });
+    updateModel({ viewingLabel: what });
+    return () => updateModel({ viewingLabel: null });
   }, [what]);
 }
 
 function OneRun({ id }: { id: string }) {
-  const { value, error } = useLoaded(id, () => storedOf(id));
-  useReading(value === null ? 'report' : outcomeOf(value.summary.verdict));
+  const { value, error } = useLoaded(id, () => loadStoredRun(id));
+  useViewingLabel(value === null ? 'report' : outcomeOf(value.summary.verdict));
   return (
     <>
       <Back />
-      {error !== null && <Trouble error={error} />}
+      {error !== null && <ErrorNotice error={error} />}
       {value === null && error === null && <Loading what="the report" />}
       {value !== null && <EndedRun {...value} download={<ReportDownload id={id} runId={value.summary.run.runId} />} />}
-      <Command command={words('quilt-swarm', 'report', `runs/${id}`)} />
+      <CommandLine command={shellJoin('quilt-swarm', 'report', `runs/${id}`)} />
     </>
   );
 }
@@ -208,15 +208,15 @@ function Comparison({ left, right }: { left: string; right: string }) {
   const { value, error } = useLoaded(`${left}/${right}`, async () =>
     olderFirst(...(await Promise.all([summaryOf(left), summaryOf(right)]))),
   );
-  useReading('comparison');
+  useViewingLabel('comparison');
   const ids = value?.map(({ id }) => id) ?? [left, right];
   return (
     <>
       <Back />
-      {error !== null && <Trouble error={error} />}
+      {error !== null && <ErrorNotice error={error} />}
       {value === null && error === null && <Loading what="the comparison" />}
-      {value !== null && <Compared runs={value} />}
-      <Command command={words('quilt-swarm', 'compare', ...ids.map((id) => `runs/${id}`))} />
+      {value !== null && <RunComparison runs={value} />}
+      <CommandLine command={shellJoin('quilt-swarm', 'compare', ...ids.map((id) => `runs/${id}`))} />
     </>
   );
 }

@@ -5,16 +5,16 @@ import { useState } from 'preact/hooks';
 import type { ScenarioRow } from '../../protocol.ts';
 import { Card, Chip } from './parts.tsx';
 import { goTo } from './route.ts';
-import { shown } from './text.ts';
+import { displayText } from './text.ts';
 
-interface ScenarioListInit {
+interface ScenarioListProps {
   readonly scenarios: readonly ScenarioRow[];
   /** Null while a new scenario is being created. */
   readonly chosen: string | null;
   readonly canAdd: boolean;
 }
 
-export function ScenarioList({ scenarios, chosen, canAdd }: ScenarioListInit) {
+export function ScenarioList({ scenarios, chosen, canAdd }: ScenarioListProps) {
   const [isOpen, setOpen] = useState(false);
   const choose = (...words: readonly string[]): void => {
     setOpen(false);
@@ -39,11 +39,11 @@ export function ScenarioList({ scenarios, chosen, canAdd }: ScenarioListInit) {
           <li key={path}>
             <button type="button" class="scenario-choice" aria-current={path === chosen} onClick={() => choose(...path.split('/'))}>
               <span class="scenario-name">
-                {shown(name === '' ? path : name)}
+                {displayText(name === '' ? path : name)}
                 {!isValid && <Chip tone="bad">problems</Chip>}
               </span>
-              <code class="dim">{shown(path)}</code>
-              {description !== '' && <span class="dim">{shown(description)}</span>}
+              <code class="dim">{displayText(path)}</code>
+              {description !== '' && <span class="dim">{displayText(description)}</span>}
             </button>
           </li>
         ))}

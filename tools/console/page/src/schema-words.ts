@@ -2,25 +2,25 @@
 // position is inferred from indentation, which works for conventionally written YAML; the server does the real
 // validation.
 
-export interface Schema {
+export interface CompletionSchema {
   readonly type?: string;
   readonly description?: string;
   readonly default?: unknown;
   readonly enum?: readonly unknown[];
   readonly const?: unknown;
   readonly examples?: readonly unknown[];
-  readonly properties?: Readonly<Record<string, Schema>>;
-  readonly additionalProperties?: Schema | boolean;
-  readonly items?: Schema | boolean;
-  readonly anyOf?: readonly Schema[];
-  readonly oneOf?: readonly Schema[];
-  readonly allOf?: readonly Schema[];
-  readonly then?: Schema;
+  readonly properties?: Readonly<Record<string, CompletionSchema>>;
+  readonly additionalProperties?: CompletionSchema | boolean;
+  readonly items?: CompletionSchema | boolean;
+  readonly anyOf?: readonly CompletionSchema[];
+  readonly oneOf?: readonly CompletionSchema[];
+  readonly allOf?: readonly CompletionSchema[];
+  readonly then?: CompletionSchema;
   readonly $ref?: string;
-  readonly $defs?: Readonly<Record<string, Schema>>;
+  readonly $defs?: Readonly<Record<string, CompletionSchema>>;
 }
 
-export interface Word {
+export interface CompletionItem {
   readonly label: string;
   readonly info: string;
   readonly isKey: boolean;
@@ -29,18 +29,18 @@ export interface Word {
 const DEPTH_MAX = 12;
 
 /** Yields the schema and all of its subschemas and references. */
-function* partsOf(schema: Schema, root: Schema, depth = 0): Generator<Schema> {
+function* subschemasOf(schema: CompletionSchema, root: CompletionSchema, depth = 0): Generator<CompletionSchema> {
   if (depth > DEPTH_MAX) return;
   yield schema;
   const name = /^#\/\$defs\/(.+)$/.exec(schema.$ref ?? '')?.[1];
   const referred = name === undefined ? undefined : root.$defs?.[name];
   const inner = [...(schema.anyOf ?? []), ...(schema.oneOf ?? []), ...(schema.allOf ?? [])];
-  for (const part of [referred, schema.then, ...inner]) if (part !== undefined) yield* partsOf(part, root, depth + 1);
+  for (const part of [referred, schema.then, ...inner]) if (part !== undefined) yield* subschemasOf(part, root, depth + 1);
 }
 
-function inside(schemas: readonly Schema[], key: string, root: Schema): Schema[] {
+function inside(schemas: readonly CompletionSchema[], key: string, root: CompletionSchema): CompletionSchema[] {
   return schemas.flatMap((schema) =>
-    [...partsOf(schema, root)].flatMap((part) => {
+    [...subschemasOf(schema, root)].flatMap((part) => {
       const found = key === '-' ? part.items : (part.properties?.[key] ?? part.additionalProperties);
       return typeof found === 'object' ? [found] : [];
     }),
@@ -69,7 +69,12 @@ export function pathAt(lines: readonly string[], lineIndex: number, indent: numb
 }
 
 /** Returns the completions at the cursor. `from` is the column at which a completion starts to replace text. */
-export function wordsAt(schema: Schema, text: string, lineIndex: number, column: number): { from: number; words: Word[] } {
+export function completionsAt(
+  schema: CompletionSchema,
+  text: string,
+  lineIndex: number,
+  column: number,
+): { from: number; words: CompletionItem[] } {
   const lines = text.split('\n');
   const before = (lines[lineIndex] ?? '').slice(0, column);
   const value = /^(\s*(?:-\s+)*)(["']?)([\w.${}*-]+)\2\s*:\s+(\S*)$/.exec(before);
@@ -83,18 +88,18 @@ export function wordsAt(schema: Schema, text: string, lineIndex: number, column:
   return { from: column - (key?.[2] ?? '').length, words: keys(at, schema) };
 }
 
-function keys(schemas: readonly Schema[], root: Schema): Word[] {
-  const found = new Map<string, Word>();
+function keys(schemas: readonly CompletionSchema[], root: CompletionSchema): CompletionItem[] {
+  const found = new Map<string, CompletionItem>();
   for (const schema of schemas)
-    for (const part of partsOf(schema, root))
+    for (const part of subschemasOf(schema, root))
       for (const [label, { description = '' }] of Object.entries(part.properties ?? {}))
         if (!found.has(label) || description !== '') found.set(label, { label, info: description, isKey: true });
   return [...found.values()];
 }
 
-function values(schemas: readonly Schema[], root: Schema): Word[] {
+function values(schemas: readonly CompletionSchema[], root: CompletionSchema): CompletionItem[] {
   const all = schemas.flatMap((schema) =>
-    [...partsOf(schema, root)].flatMap((part) => [
+    [...subschemasOf(schema, root)].flatMap((part) => [
       ...(part.enum ?? []),
       ...(part.const === undefined ? [] : [part.const]),
       ...(part.examples ?? []),

@@ -3,59 +3,59 @@
 
 import { useState } from 'preact/hooks';
 import type { NodeRow } from '../../protocol.ts';
-import { LastSeen, Load, Nodes, Places } from './board.tsx';
+import { LastLiveView, LoadSection, LocationsSection, NodesSection } from './board.tsx';
 import { chartRun, watchedRun } from './charted-run.ts';
 import { Charts } from './charts.tsx';
 import { EndNote } from './end-note.tsx';
 import { EndedRun } from './ended-run.tsx';
-import { Faults } from './faults.tsx';
+import { LiveFaults } from './faults.tsx';
 import { LogView } from './log-view.tsx';
-import { type Model, useModel } from './model.ts';
+import { type PageModel, useModel } from './model.ts';
 import { OtherRun } from './other-run.tsx';
-import { Overview, Troubles } from './overview.tsx';
+import { Alerts, Overview } from './overview.tsx';
 import { ReportDownload } from './report-download.tsx';
 import { RequestsNow } from './requests.tsx';
-import { type Stand, standOf } from './stand.ts';
+import { type RunStatus, runStatusOf } from './stand.ts';
 import { StartedCard } from './started-card.tsx';
-import { Steer } from './steer.tsx';
-import { shown } from './text.ts';
-import { WatchNote } from './watch-note.tsx';
+import { RunControls } from './steer.tsx';
+import { displayText } from './text.ts';
+import { ReadOnlyNote } from './watch-note.tsx';
 
-const emptyTitles: Partial<Readonly<Record<Stand, string>>> = {
+const emptyTitles: Partial<Readonly<Record<RunStatus, string>>> = {
   connecting: 'Connecting',
   lost: 'Connecting',
   forming: 'The run is forming',
 };
 
 /** Shown while there is no data about any run. */
-function Empty(model: Model) {
-  const { line, session } = model;
+function Empty(model: PageModel) {
+  const { connection, session } = model;
   const next = session?.canStart ? 'Start a scenario in Catapult to see it live here.' : 'Waiting for the swarm.';
   return (
     <div class="empty">
-      <h2>{emptyTitles[standOf(model)] ?? 'No run to watch yet'}</h2>
-      <p class="dim">{line.is === 'away' ? shown(line.message) : next}</p>
+      <h2>{emptyTitles[runStatusOf(model)] ?? 'No run to watch yet'}</h2>
+      <p class="dim">{connection.is === 'away' ? displayText(connection.message) : next}</p>
     </div>
   );
 }
 
 export function Scoreboard() {
   const model = useModel();
-  const { live, events, report, session, started, left } = model;
+  const { live, events, report, session, started, replacedRun } = model;
   const [logOf, setLogOf] = useState<NodeRow | null>(null);
   const [isStopAsked, askStop] = useState(false);
   // Before the process has a run, and after its report, no other part of the page offers a way to stop it.
   const canStop = session?.canStart === true && started?.isOfOthers !== true && (live === null || live.runId === null || report !== null);
   // Keep the card while its stop dialog is open, even if the run starts in the meantime.
   const isWanted = report === null && (live === null || live.runId === null || isStopAsked);
-  const hasWords = started !== null && (started.said.length > 0 || started.hasFailed || isWanted);
-  const stand = standOf(model);
-  const isOver = stand === 'over';
-  const heads = (
+  const showsStartedCard = started !== null && (started.said.length > 0 || started.hasFailed || isWanted);
+  const status = runStatusOf(model);
+  const isOver = status === 'over';
+  const notices = (
     <>
-      <OtherRun started={started} left={left} session={session} />
-      {hasWords && (
-        <StartedCard started={started} isForming={stand === 'forming'} canStop={canStop} isStopAsked={isStopAsked} onStopAsked={askStop} />
+      <OtherRun started={started} replacedRun={replacedRun} session={session} />
+      {showsStartedCard && (
+        <StartedCard started={started} isForming={status === 'forming'} canStop={canStop} isStopAsked={isStopAsked} onStopAsked={askStop} />
       )}
     </>
   );
@@ -65,44 +65,44 @@ export function Scoreboard() {
   if (report !== null) {
     return (
       <>
-        {heads}
+        {notices}
         <EndNote {...model} />
         {log}
         <EndedRun
           summary={report}
           run={watchedRun}
-          download={model.line.is !== 'lost' && <ReportDownload key={report.run.runId} id={null} runId={report.run.runId} />}
+          download={model.connection.is !== 'lost' && <ReportDownload key={report.run.runId} id={null} runId={report.run.runId} />}
         />
-        {live !== null && <LastSeen live={live} events={events} onLog={setLogOf} />}
+        {live !== null && <LastLiveView live={live} events={events} onLog={setLogOf} />}
       </>
     );
   }
   if (live === null) {
     return (
       <>
-        {heads}
+        {notices}
         <Empty {...model} />
       </>
     );
   }
   return (
     <>
-      {heads}
+      {notices}
       {isOver && <EndNote {...model} />}
       <Overview live={live} isOver={isOver} />
-      <Troubles board={live.board} />
+      <Alerts board={live.board} />
       <RequestsNow requests={live.board.requests} />
       {/* The key resets the controls when the run changes, which closes any open confirmation. */}
-      {session?.canSteer === true && !isOver && live.runId !== null && <Steer key={live.runId} live={live} runId={live.runId} />}
-      {session !== null && session.watchesBecause !== null && !isOver && <WatchNote because={session.watchesBecause} />}
+      {session?.canSteer === true && !isOver && live.runId !== null && <RunControls key={live.runId} live={live} runId={live.runId} />}
+      {session !== null && session.watchesBecause !== null && !isOver && <ReadOnlyNote because={session.watchesBecause} />}
       {live.runId !== null && (
-        <Faults key={`faults ${live.runId}`} live={live} runId={live.runId} canSteer={session?.canSteer === true && !isOver} />
+        <LiveFaults key={`faults ${live.runId}`} live={live} runId={live.runId} canSteer={session?.canSteer === true && !isOver} />
       )}
-      <Load live={live} />
+      <LoadSection live={live} />
       {live.board.phase !== 'forming' && <Charts thresholds={live.thresholds} />}
-      <Nodes live={live} onLog={setLogOf} />
+      <NodesSection live={live} onLog={setLogOf} />
       {log}
-      <Places live={live} events={events} />
+      <LocationsSection live={live} events={events} />
     </>
   );
 }

@@ -13,7 +13,7 @@ function nameOf(scroller: HTMLElement): string {
   return own !== '' ? own : (scroller.closest('section, figure')?.querySelector('h2, h3')?.textContent ?? '');
 }
 
-function look(root: HTMLElement): void {
+function updateScrollers(root: HTMLElement): void {
   // Do all reads before any write, to avoid a layout for each element.
   const found = [...root.querySelectorAll<HTMLElement>('.scroll')]
     .filter((scroller) => !isNamed(scroller))
@@ -36,8 +36,8 @@ function look(root: HTMLElement): void {
 }
 
 /** Observes `root` for the lifetime of the page. */
-export function keepScrollersInReach(root: HTMLElement): void {
-  const frame = inNextFrame(() => look(root));
+export function keepScrollersFocusable(root: HTMLElement): void {
+  const frame = inNextFrame(() => updateScrollers(root));
   new MutationObserver(frame.ask).observe(root, { childList: true, subtree: true, attributeFilter: ['open'] });
   new ResizeObserver(frame.ask).observe(root);
 }

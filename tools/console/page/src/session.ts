@@ -2,28 +2,28 @@
 // login may have expired). It retries until it succeeds, one request at a time, and redirects to the login page on a
 // 401.
 
-import { ApiProblem, api } from './api.ts';
+import { ApiError, api } from './api.ts';
 import { after } from './browser.ts';
-import { change } from './model.ts';
+import { updateModel } from './model.ts';
 
 const RETRY_MS = 3000;
 
-let isAsking = false;
+let isFetching = false;
 
-export function askSession(): void {
-  if (isAsking) return;
-  isAsking = true;
+export function refreshSession(): void {
+  if (isFetching) return;
+  isFetching = true;
   api.session().then(
     (session) => {
-      isAsking = false;
-      change({ session });
+      isFetching = false;
+      updateModel({ session });
     },
     (error: unknown) => {
-      if (error instanceof ApiProblem && error.status === 401) location.assign('/login');
+      if (error instanceof ApiError && error.status === 401) location.assign('/login');
       else
         after(RETRY_MS, () => {
-          isAsking = false;
-          askSession();
+          isFetching = false;
+          refreshSession();
         });
     },
   );

@@ -4,9 +4,9 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { LiveState } from '../../protocol.ts';
 import { Card } from './parts.tsx';
-import { keepDrawn } from './picture.ts';
-import { formatCount, formatMs, shown } from './text.ts';
-import { tone } from './theme.ts';
+import { observeAndRedraw } from './picture.ts';
+import { displayText, formatCount, formatMs } from './text.ts';
+import { themeColor } from './theme.ts';
 
 const HEIGHT_MAX = 220;
 /** Gives adjacent nodes very different hues. */
@@ -45,17 +45,17 @@ function paint(canvas: HTMLCanvasElement, live: LiveState, width: number, chosen
   context.scale(ratio, ratio);
   const gap = cell > 6 ? 2 : 1;
   const moved = new Set(shards.moved.map(({ shard }) => shard));
-  const light = tone('shard-light');
-  const strong = tone('shard-strong');
+  const light = themeColor('shard-light');
+  const strong = themeColor('shard-strong');
   shards.owners.forEach((owner, shard) => {
-    context.fillStyle = isOwned(live, owner) ? `hsl(${((owner * GOLDEN_ANGLE) % 360).toFixed(1)} ${strong} ${light})` : tone('bad');
+    context.fillStyle = isOwned(live, owner) ? `hsl(${((owner * GOLDEN_ANGLE) % 360).toFixed(1)} ${strong} ${light})` : themeColor('bad');
     const x = (shard % perRow) * cell;
     const y = Math.floor(shard / perRow) * cell;
     context.fillRect(x, y, cell - gap, cell - gap);
     if (moved.has(shard)) paintMoved(context, x, y, cell - gap);
     if (shard !== chosen) return;
     context.lineWidth = 2;
-    context.strokeStyle = tone('text');
+    context.strokeStyle = themeColor('text');
     context.strokeRect(x, y, cell - gap, cell - gap);
   });
 }
@@ -63,44 +63,44 @@ function paint(canvas: HTMLCanvasElement, live: LiveState, width: number, chosen
 /** Draws the color of move annotations inside a contrasting frame. */
 function paintMoved(context: CanvasRenderingContext2D, x: number, y: number, size: number): void {
   const border = Math.max(1, Math.round(size / 6));
-  context.fillStyle = tone('text');
+  context.fillStyle = themeColor('text');
   context.fillRect(x, y, size, size);
-  context.fillStyle = tone('mark-move');
+  context.fillStyle = themeColor('mark-move');
   context.fillRect(x + border, y + border, size - 2 * border, size - 2 * border);
 }
 
-function tell({ shards, nodes, board }: LiveState, shard: number): string {
+function describeShard({ shards, nodes, board }: LiveState, shard: number): string {
   const owner = shards.owners[shard] ?? -1;
   const groupIndex = shards.groups[shard] ?? -1;
   const group = groupIndex < 0 ? 'meetings' : (board.groups[groupIndex]?.group ?? '?');
   const name = owner < 0 ? 'no owner' : (nodes[owner]?.name ?? '?');
   const move = shards.moved.find((one) => one.shard === shard);
-  const came = move === undefined ? '' : ` · moved from ${shown(nodes[move.from]?.name ?? '?')} ${formatMs(move.agoMs)} ago`;
-  return `shard ${shard} · ${shown(group)} · ${shown(name)} · epoch ${shards.epochs[shard] ?? 0}${came}`;
+  const came = move === undefined ? '' : ` · moved from ${displayText(nodes[move.from]?.name ?? '?')} ${formatMs(move.agoMs)} ago`;
+  return `shard ${shard} · ${displayText(group)} · ${displayText(name)} · epoch ${shards.epochs[shard] ?? 0}${came}`;
 }
 
 export function ShardMapCard({ live }: { live: LiveState }) {
-  const place = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);
-  const kept = useRef<ReturnType<typeof keepDrawn> | null>(null);
+  const kept = useRef<ReturnType<typeof observeAndRedraw> | null>(null);
   const [chosen, setChosen] = useState<number | null>(null);
   const current = useRef({ live, chosen });
   current.current = { live, chosen };
   useEffect(() => {
-    const at = place.current;
+    const at = container.current;
     const on = canvas.current;
     if (at === null || on === null) return;
-    kept.current = keepDrawn(at, { draw: (width) => paint(on, current.current.live, width, current.current.chosen) });
+    kept.current = observeAndRedraw(at, { draw: (width) => paint(on, current.current.live, width, current.current.chosen) });
     return () => kept.current?.stop();
   }, []);
   kept.current?.ask();
   const count = live.shards.owners.length;
   const unowned = live.shards.owners.filter((owner) => !isOwned(live, owner)).length;
   const movedCount = live.shards.moved.length;
-  const again = live.shards.epochs.filter((epoch) => epoch > 1).length;
-  const perRow = (): number => gridOf(count, place.current?.clientWidth ?? 1).perRow;
+  const reclaimed = live.shards.epochs.filter((epoch) => epoch > 1).length;
+  const perRow = (): number => gridOf(count, container.current?.clientWidth ?? 1).perRow;
   const onPointerMove = (event: PointerEvent): void => {
-    const { perRow: across, cell } = gridOf(count, place.current?.clientWidth ?? 1);
+    const { perRow: across, cell } = gridOf(count, container.current?.clientWidth ?? 1);
     const shard = Math.floor(event.offsetY / cell) * across + Math.floor(event.offsetX / cell);
     setChosen(shard < count ? shard : null);
   };
@@ -115,7 +115,7 @@ export function ShardMapCard({ live }: { live: LiveState }) {
     <Card title={`Shards (${count})`} id="shards">
       <div
         class="shards"
-        ref={place}
+        ref={container}
         tabIndex={0}
         role="group"
         aria-label="Shards by owner; use the arrow keys to select a shard"
@@ -135,10 +135,10 @@ export function ShardMapCard({ live }: { live: LiveState }) {
           <span class="dim">
             {unowned === 0 ? 'each color is one owner; all shards are owned' : `red: ${formatCount(unowned)} without a live owner`}
             {movedCount > 0 && `; framed: ${formatCount(movedCount)} that moved in the last minute`}
-            {again > 0 && `; ${formatCount(again)} claimed more than once`}
+            {reclaimed > 0 && `; ${formatCount(reclaimed)} claimed more than once`}
           </span>
         ) : (
-          tell(live, chosen)
+          describeShard(live, chosen)
         )}
       </p>
     </Card>

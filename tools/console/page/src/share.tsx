@@ -3,11 +3,11 @@
 import { useState } from 'preact/hooks';
 import type { ShareView } from '../../protocol.ts';
 import { api } from './api.ts';
-import { Ask } from './ask.tsx';
+import { ConfirmDialog } from './ask.tsx';
 import { after } from './browser.ts';
-import { Trouble } from './parts.tsx';
+import { ErrorNotice } from './parts.tsx';
 
-export function Share() {
+export function ShareButton() {
   const [made, setMade] = useState<ShareView | null>(null);
   const [error, setError] = useState<unknown>(null);
   const [isOpen, setOpen] = useState(false);
@@ -23,7 +23,7 @@ export function Share() {
         Share
       </button>
       {isOpen && (
-        <Ask
+        <ConfirmDialog
           title="Read-only link"
           yes="Copy the link"
           no="Close"
@@ -34,10 +34,10 @@ export function Share() {
           onClose={() => setOpen(false)}
         >
           <p>Anyone with this link can view runs, plans and reports, but cannot change anything. It can be used repeatedly for one week.</p>
-          {error !== null && <Trouble error={error} />}
+          {error !== null && <ErrorNotice error={error} />}
           {made !== null && <LinkField link={made.link} />}
           <p class="dim">In a terminal:</p>
-        </Ask>
+        </ConfirmDialog>
       )}
     </>
   );

@@ -8,7 +8,7 @@ const LEFT = 64;
 const BOTTOM = 24;
 const TOP = 10;
 
-interface CurveInit {
+interface SmallCurveProps {
   readonly label: string;
   readonly stepMs: number;
   readonly main: readonly number[];
@@ -19,7 +19,7 @@ interface CurveInit {
 
 const ROWS = 20;
 
-export function SmallCurve({ label, stepMs, main, other = [], mainName, otherName = '' }: CurveInit) {
+export function SmallCurve({ label, stepMs, main, other = [], mainName, otherName = '' }: SmallCurveProps) {
   const top = Math.max(1, ...main, ...other) * 1.05;
   const last = Math.max(1, main.length - 1);
   const x = (index: number): number => LEFT + (index / last) * (WIDTH - LEFT - 8);
@@ -35,23 +35,23 @@ export function SmallCurve({ label, stepMs, main, other = [], mainName, otherNam
         role="img"
         aria-label={`${label}: up to ${formatCount(Math.max(0, ...main))} in ${formatClock(last * stepMs)}`}
       >
-        {[0, 0.5, 1].map((share) => (
-          <g key={share}>
-            <line class="curve-grid" x1={LEFT} x2={WIDTH - 8} y1={y(share * (top / 1.05))} y2={y(share * (top / 1.05))} />
-            <text class="curve-text" x={LEFT - 8} y={y(share * (top / 1.05)) + 4} text-anchor="end">
-              {formatCount(Math.round(share * (top / 1.05)))}
+        {[0, 0.5, 1].map((fraction) => (
+          <g key={fraction}>
+            <line class="curve-grid" x1={LEFT} x2={WIDTH - 8} y1={y(fraction * (top / 1.05))} y2={y(fraction * (top / 1.05))} />
+            <text class="curve-text" x={LEFT - 8} y={y(fraction * (top / 1.05)) + 4} text-anchor="end">
+              {formatCount(Math.round(fraction * (top / 1.05)))}
             </text>
           </g>
         ))}
-        {[0, 0.25, 0.5, 0.75, 1].map((share) => (
+        {[0, 0.25, 0.5, 0.75, 1].map((fraction) => (
           <text
             class="curve-text"
-            key={share}
-            x={x(share * last)}
+            key={fraction}
+            x={x(fraction * last)}
             y={HEIGHT - 6}
-            text-anchor={share === 0 ? 'start' : share === 1 ? 'end' : 'middle'}
+            text-anchor={fraction === 0 ? 'start' : fraction === 1 ? 'end' : 'middle'}
           >
-            {formatClock(share * last * stepMs)}
+            {formatClock(fraction * last * stepMs)}
           </text>
         ))}
         {main.length > 0 && <path class="curve-fill" d={`${path(main)}L${x(last).toFixed(1)} ${floor}L${LEFT} ${floor}Z`} />}

@@ -3,56 +3,56 @@
 // lost.
 
 import type { LiveMessage } from '../../protocol.ts';
-import { waitBefore } from './backoff.ts';
+import { reconnectDelayMs } from './backoff.ts';
 import { after, every, nowMs } from './browser.ts';
-import { beginLine, change, currentModel, take } from './model.ts';
+import { applyMessage, currentModel, onConnected, updateModel } from './model.ts';
 
 const SILENT_MS = 6000;
 
 let attempt = 0;
-let lastHeardMs = 0;
+let lastMessageMs = 0;
 let socket: WebSocket | null = null;
 let cancelRetry: () => void = () => {};
 
-const spread = crypto.getRandomValues(new Uint8Array(1))[0] as number;
+const jitter = crypto.getRandomValues(new Uint8Array(1))[0] as number;
 
 export function connect(): void {
   open();
   every(1000, () => {
-    const { live, line, report } = currentModel();
-    const isExpected = live !== null && live.board.phase !== 'sealed' && report === null && line.is === 'open';
-    if (isExpected && nowMs() - lastHeardMs > SILENT_MS) drop();
+    const { live, connection, report } = currentModel();
+    const isExpected = live !== null && live.board.phase !== 'sealed' && report === null && connection.is === 'open';
+    if (isExpected && nowMs() - lastMessageMs > SILENT_MS) drop();
   });
   // Retry immediately when the network returns or the page becomes visible.
   addEventListener('online', retryNow);
   addEventListener('offline', drop);
   document.addEventListener('visibilitychange', () => {
-    if (document.visibilityState === 'visible' && currentModel().line.is === 'lost') retryNow();
+    if (document.visibilityState === 'visible' && currentModel().connection.is === 'lost') retryNow();
   });
 }
 
 export function retryNow(): void {
-  if (currentModel().line.is !== 'lost') return;
+  if (currentModel().connection.is !== 'lost') return;
   cancelRetry();
   open();
 }
 
 function open(): void {
-  const own = new WebSocket(new URL('/api/v1/live', location.href.replace(/^http/, 'ws')));
-  socket = own;
-  own.addEventListener('open', () => {
-    if (socket !== own) return;
+  const current = new WebSocket(new URL('/api/v1/live', location.href.replace(/^http/, 'ws')));
+  socket = current;
+  current.addEventListener('open', () => {
+    if (socket !== current) return;
     attempt = 0;
-    lastHeardMs = nowMs();
-    beginLine();
+    lastMessageMs = nowMs();
+    onConnected();
   });
-  own.addEventListener('message', ({ data }) => {
-    if (socket !== own) return;
-    lastHeardMs = nowMs();
-    take(JSON.parse(String(data)) as LiveMessage);
+  current.addEventListener('message', ({ data }) => {
+    if (socket !== current) return;
+    lastMessageMs = nowMs();
+    applyMessage(JSON.parse(String(data)) as LiveMessage);
   });
-  own.addEventListener('close', () => {
-    if (socket === own) drop();
+  current.addEventListener('close', () => {
+    if (socket === current) drop();
   });
 }
 
@@ -60,9 +60,9 @@ function drop(): void {
   const old = socket;
   socket = null;
   old?.close();
-  const retryMs = waitBefore(attempt, spread / 255);
+  const retryMs = reconnectDelayMs(attempt, jitter / 255);
   attempt += 1;
-  change({ line: { is: 'lost', retryMs } });
+  updateModel({ connection: { is: 'lost', retryMs } });
   cancelRetry();
   cancelRetry = after(retryMs, open);
 }

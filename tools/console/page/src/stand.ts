@@ -2,12 +2,12 @@
 // agree. After a run has ended, a closed connection is not an error.
 
 import { outcomeOf } from '../../../../node/report/view/outcome.ts';
-import type { Model } from './model.ts';
-import { shown } from './text.ts';
+import type { PageModel } from './model.ts';
+import { displayText } from './text.ts';
 
 const NAME = 'quilt-swarm';
 
-export type Stand =
+export type RunStatus =
   | 'connecting'
   /** No run has taken place here, or no data of it remains. */
   | 'none'
@@ -21,21 +21,21 @@ export type Stand =
   | 'lost';
 
 /** Returns true if the connection closed because the node that served the page exited at the end of the run. */
-export const isServedByNode = ({ line, report, session }: Model): boolean =>
-  line.is === 'lost' && report !== null && session?.mode === 'watch';
+export const isServedByNode = ({ connection, report, session }: PageModel): boolean =>
+  connection.is === 'lost' && report !== null && session?.mode === 'watch';
 
-export function standOf(model: Model): Stand {
-  const { line, live, report } = model;
-  if (line.is === 'lost') return isServedByNode(model) ? 'over' : 'lost';
-  if (report !== null || (line.is === 'away' && line.isOver)) return 'over';
-  if (line.is === 'connecting') return 'connecting';
-  if (line.is === 'away' && line.isForming) return 'forming';
+export function runStatusOf(model: PageModel): RunStatus {
+  const { connection, live, report } = model;
+  if (connection.is === 'lost') return isServedByNode(model) ? 'over' : 'lost';
+  if (report !== null || (connection.is === 'away' && connection.isOver)) return 'over';
+  if (connection.is === 'connecting') return 'connecting';
+  if (connection.is === 'away' && connection.isForming) return 'forming';
   if (live === null) return 'none';
-  if (line.is === 'away') return 'away';
+  if (connection.is === 'away') return 'away';
   return live.board.phase === 'forming' ? 'forming' : 'live';
 }
 
-export const standNames: Readonly<Record<Stand, string>> = {
+export const RUN_STATUS_LABELS: Readonly<Record<RunStatus, string>> = {
   connecting: 'connecting',
   none: 'no active run',
   forming: 'forming',
@@ -46,29 +46,30 @@ export const standNames: Readonly<Record<Stand, string>> = {
 };
 
 /** Returns the title of the browser tab. */
-export function titleOf(model: Model): string {
-  const { live, report, reading } = model;
-  if (reading !== null) return `${reading} · ${NAME}`;
-  const stand = standOf(model);
-  if (stand === 'none' || stand === 'connecting') return NAME;
-  const now = stand === 'live' && live !== null ? live.board.phase : stand === 'over' && report !== null ? outcomeOf(report.verdict) : null;
-  return `${now ?? standNames[stand]} · ${NAME}`;
+export function titleOf(model: PageModel): string {
+  const { live, report, viewingLabel } = model;
+  if (viewingLabel !== null) return `${viewingLabel} · ${NAME}`;
+  const status = runStatusOf(model);
+  if (status === 'none' || status === 'connecting') return NAME;
+  const now =
+    status === 'live' && live !== null ? live.board.phase : status === 'over' && report !== null ? outcomeOf(report.verdict) : null;
+  return `${now ?? RUN_STATUS_LABELS[status]} · ${NAME}`;
 }
 
 /** Returns the view to open if the URL names none, or null if that is not yet known. Catapult opens if there is no run to show. */
-export function landingOf({ line, live, report }: Model): 'live' | 'catapult' | null {
+export function initialViewOf({ connection, live, report }: PageModel): 'live' | 'catapult' | null {
   if (live !== null || report !== null) return 'live';
-  if (line.is !== 'away') return null;
-  return line.isForming ? 'live' : 'catapult';
+  if (connection.is !== 'away') return null;
+  return connection.isForming ? 'live' : 'catapult';
 }
 
 /** Returns the name of the swarm or run for the page footer. */
-export function subjectOf(model: Model): string {
+export function footerTextOf(model: PageModel): string {
   const { session, live, report } = model;
-  const stand = standOf(model);
+  const status = runStatusOf(model);
   const runId = live?.runId ?? report?.run.runId ?? null;
-  const swarm = session === null || session.swarmId === null ? null : `swarm ${shown(session.swarmId)}`;
-  if (stand === 'forming') return swarm ?? 'a swarm is forming';
-  const subject = swarm ?? (runId === null ? 'no swarm' : `run ${shown(runId)}`);
-  return stand === 'over' ? `${subject} · ${standNames.over}` : subject;
+  const swarm = session === null || session.swarmId === null ? null : `swarm ${displayText(session.swarmId)}`;
+  if (status === 'forming') return swarm ?? 'a swarm is forming';
+  const subject = swarm ?? (runId === null ? 'no swarm' : `run ${displayText(runId)}`);
+  return status === 'over' ? `${subject} · ${RUN_STATUS_LABELS.over}` : subject;
 }

@@ -2,11 +2,11 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { PlanView } from '../../protocol.ts';
-import { Ask } from './ask.tsx';
+import { ConfirmDialog } from './ask.tsx';
 import { CostTable } from './cost-table.tsx';
-import { Command } from './parts.tsx';
+import { CommandLine } from './parts.tsx';
 
-interface StartInit {
+interface StartButtonProps {
   readonly plan: PlanView | null;
   readonly isPossible: boolean;
   /** Whether to focus the button once it is enabled, unless another element has the focus. */
@@ -15,12 +15,12 @@ interface StartInit {
   readonly onStart: (agreedUsd: number | null) => void;
 }
 
-export function StartButton({ plan, isPossible, isNext, onStart }: StartInit) {
-  const [isAsked, setAsked] = useState(false);
+export function StartButton({ plan, isPossible, isNext, onStart }: StartButtonProps) {
+  const [isConfirming, setConfirming] = useState(false);
   const button = useRef<HTMLButtonElement>(null);
   const good = plan?.ok === true && plan.unplaceable.length === 0 ? plan : null;
   const cost = good?.machines?.cost ?? null;
-  const isRented = plan?.ok === true && plan.machines !== null;
+  const isCloudLaunch = plan?.ok === true && plan.machines !== null;
   const isGood = good !== null && (good.machines === null || (cost !== null && good.machines.problems.length === 0));
   const canStart = isPossible && isGood;
   useEffect(() => {
@@ -28,22 +28,28 @@ export function StartButton({ plan, isPossible, isNext, onStart }: StartInit) {
   }, [isNext, canStart]);
   return (
     <>
-      <button ref={button} type="button" class="primary" disabled={!canStart} onClick={() => (isRented ? setAsked(true) : onStart(null))}>
-        {isRented ? 'Launch…' : 'Start the run'}
+      <button
+        ref={button}
+        type="button"
+        class="primary"
+        disabled={!canStart}
+        onClick={() => (isCloudLaunch ? setConfirming(true) : onStart(null))}
+      >
+        {isCloudLaunch ? 'Launch…' : 'Start the run'}
       </button>
-      {plan?.ok === true && <Command command={plan.start} />}
-      {isAsked && cost !== null && plan?.ok === true && (
-        <Ask
+      {plan?.ok === true && <CommandLine command={plan.start} />}
+      {isConfirming && cost !== null && plan?.ok === true && (
+        <ConfirmDialog
           title="Launch these instances?"
           yes="Launch"
           no="Cancel"
           tone="primary"
           command={`${plan.start} --yes`}
           onYes={() => onStart(cost.totalUsd)}
-          onClose={() => setAsked(false)}
+          onClose={() => setConfirming(false)}
         >
           <CostTable cost={cost} />
-        </Ask>
+        </ConfirmDialog>
       )}
     </>
   );

@@ -2,15 +2,15 @@
 // The card stays after the run, because it reports resources that could not be cleaned up.
 
 import { useState } from 'preact/hooks';
-import type { StartedView } from '../../protocol.ts';
+import type { StartedProcessView } from '../../protocol.ts';
 import { api } from './api.ts';
-import { Ask } from './ask.tsx';
-import { Card, Chip, Command, Text, type Tone, Trouble } from './parts.tsx';
+import { ConfirmDialog } from './ask.tsx';
+import { Card, Chip, CommandLine, ErrorNotice, type Tone, UntrustedText } from './parts.tsx';
 
 /** The exit code of a run that the operator stopped. */
 const STOPPED = 105;
 
-function stateOf({ isRunning, hasFailed, exitCode, verb }: StartedView, isForming: boolean): readonly [Tone, string] {
+function stateOf({ isRunning, hasFailed, exitCode, verb }: StartedProcessView, isForming: boolean): readonly [Tone, string] {
   if (hasFailed && exitCode === STOPPED) return ['calm', 'stopped'];
   if (hasFailed) return ['bad', exitCode === null ? 'ended without a run' : `ended without a run, exit ${exitCode}`];
   if (!isRunning) return exitCode === null ? ['warn', 'killed'] : ['calm', 'over'];
@@ -19,7 +19,7 @@ function stateOf({ isRunning, hasFailed, exitCode, verb }: StartedView, isFormin
 }
 
 interface StartedCardProps {
-  readonly started: StartedView;
+  readonly started: StartedProcessView;
   /** Whether the swarm is still forming. */
   readonly isForming: boolean;
   /** Whether to show a stop button, because no other part of the page has one. */
@@ -42,23 +42,23 @@ export function StartedCard({ started, isForming, canStop, isStopAsked, onStopAs
           {said.map((line, index) => (
             // Lines only scroll up.
             <li key={`${index} ${line}`}>
-              <Text text={line} max={400} />
+              <UntrustedText text={line} max={400} />
             </li>
           ))}
         </ol>
       )}
       <div class="buttons">
-        <Command command={command} />
+        <CommandLine command={command} />
         {canStop && isRunning && (
           <button type="button" class="danger" onClick={() => onStopAsked(true)}>
             Stop…
           </button>
         )}
       </div>
-      <div aria-live="polite">{done !== null && <Command command={done} />}</div>
-      {error !== null && <Trouble error={error} />}
+      <div aria-live="polite">{done !== null && <CommandLine command={done} />}</div>
+      {error !== null && <ErrorNotice error={error} />}
       {isStopAsked && (
-        <Ask
+        <ConfirmDialog
           title="Stop this process?"
           yes="Stop"
           no="Keep running"
@@ -73,7 +73,7 @@ export function StartedCard({ started, isForming, canStop, isStopAsked, onStopAs
               : 'The nodes exit, and no run takes place.'}
           </p>
           <p class="dim">This equals Ctrl-C in its terminal. The equivalent command is shown afterwards.</p>
-        </Ask>
+        </ConfirmDialog>
       )}
     </Card>
   );

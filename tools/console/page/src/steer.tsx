@@ -3,21 +3,21 @@
 // command line is shown.
 
 import { useState } from 'preact/hooks';
-import { words } from '../../../../node/base/shell-words.ts';
+import { shellJoin } from '../../../../node/base/shell-words.ts';
 import { FACTOR_MAX } from '../../bounds.ts';
-import type { GroupFactor, LiveState, OrderRequest } from '../../protocol.ts';
+import type { CommandRequest, GroupFactor, LiveState } from '../../protocol.ts';
 import { api } from './api.ts';
-import { Ask } from './ask.tsx';
+import { ConfirmDialog } from './ask.tsx';
 import { BreakButton } from './break-form.tsx';
-import { change, currentModel } from './model.ts';
-import { Command, Trouble } from './parts.tsx';
-import { ALL, afterOrder, factorOf, isPaused, ordersTo } from './scaling.ts';
-import { formatCount, shown } from './text.ts';
+import { currentModel, updateModel } from './model.ts';
+import { CommandLine, ErrorNotice } from './parts.tsx';
+import { ALL_GROUPS_CHOICE, factorsAfterCommand, isPaused, scaleCommands, selectedFactor } from './scaling.ts';
+import { displayText, formatCount } from './text.ts';
 
 const STEP = 0.1;
 
-type Order = Exclude<OrderRequest, { order: 'interrupt' }>;
-type Stop = Extract<Order, { order: 'stop' }>;
+type RunCommand = Exclude<CommandRequest, { order: 'interrupt' }>;
+type Stop = Extract<RunCommand, { order: 'stop' }>;
 
 interface StopChoice {
   readonly name: string;
@@ -43,17 +43,17 @@ const stops: readonly StopChoice[] = [
 ];
 
 /** Updates the factors optimistically, so that a second click before the next state builds on the first. */
-function showOrder(order: Order): void {
+function applyOptimistically(order: RunCommand): void {
   const { live } = currentModel();
-  if (live !== null && order.order === 'scale') change({ live: { ...live, factors: afterOrder(live.factors, order) } });
+  if (live !== null && order.order === 'scale') updateModel({ live: { ...live, factors: factorsAfterCommand(live.factors, order) } });
 }
 
 /** Sends commands to a run in sequence, and keeps their equivalent command lines. */
-export function useOrders(runId: string) {
+export function useRunCommands(runId: string) {
   const [done, setDone] = useState<readonly string[]>([]);
   const [error, setError] = useState<unknown>(null);
   const [isBusy, setBusy] = useState(false);
-  const give = async (orders: readonly Order[]): Promise<void> => {
+  const send = async (orders: readonly RunCommand[]): Promise<void> => {
     setBusy(true);
     setError(null);
     const commands: string[] = [];
@@ -61,26 +61,26 @@ export function useOrders(runId: string) {
       for (const order of orders) {
         commands.push((await api.order({ ...order, runId })).command);
         setDone([...commands]);
-        showOrder(order);
+        applyOptimistically(order);
       }
     } catch (problem) {
       setError(problem);
     }
     setBusy(false);
   };
-  return { done, error, isBusy, give };
+  return { done, error, isBusy, give: send };
 }
 
-export function Steer({ live, runId }: { live: LiveState; runId: string }) {
-  const [asked, setAsked] = useState<StopChoice | null>(null);
-  const { done, error, isBusy, give } = useOrders(runId);
+export function RunControls({ live, runId }: { live: LiveState; runId: string }) {
+  const [confirming, setConfirming] = useState<StopChoice | null>(null);
+  const { done, error, isBusy, give: send } = useRunCommands(runId);
   const { board } = live;
   const canStop = board.phase !== 'sealed' && board.phase !== 'draining';
   return (
     <section class="card steer" aria-label="Run controls">
-      <Load live={live} isPossible={board.phase === 'running' && !isBusy} give={give} />
+      <ScaleControls live={live} isPossible={board.phase === 'running' && !isBusy} give={send} />
       <div class="buttons">
-        <BreakButton isPossible={board.phase === 'running' && !isBusy} onBreak={(wish) => void give([{ order: 'break', ...wish }])} />
+        <BreakButton isPossible={board.phase === 'running' && !isBusy} onBreak={(request) => void send([{ order: 'break', ...request }])} />
         {stops.map((stop) => (
           <button
             type="button"
@@ -88,7 +88,7 @@ export function Steer({ live, runId }: { live: LiveState; runId: string }) {
             class="danger"
             disabled={isBusy || !canStop}
             title={stop.command}
-            onClick={() => setAsked(stop)}
+            onClick={() => setConfirming(stop)}
           >
             {stop.name}…
           </button>
@@ -98,22 +98,22 @@ export function Steer({ live, runId }: { live: LiveState; runId: string }) {
         {done.length === 0 ? (
           <span class="dim">The equivalent command appears here</span>
         ) : (
-          done.map((command) => <Command key={command} command={command} />)
+          done.map((command) => <CommandLine key={command} command={command} />)
         )}
       </div>
-      {error !== null && <Trouble error={error} />}
-      {asked !== null && (
-        <Ask
-          title={`${asked.name}?`}
-          yes={asked.name}
+      {error !== null && <ErrorNotice error={error} />}
+      {confirming !== null && (
+        <ConfirmDialog
+          title={`${confirming.name}?`}
+          yes={confirming.name}
           no="Keep running"
           tone="danger solid"
-          command={asked.command}
-          onYes={() => void give([asked.request])}
-          onClose={() => setAsked(null)}
+          command={confirming.command}
+          onYes={() => void send([confirming.request])}
+          onClose={() => setConfirming(null)}
         >
-          <p>{asked.question}</p>
-        </Ask>
+          <p>{confirming.question}</p>
+        </ConfirmDialog>
       )}
     </section>
   );
@@ -121,19 +121,19 @@ export function Steer({ live, runId }: { live: LiveState; runId: string }) {
 
 const times = (factor: number | null): string => (factor === null ? 'mixed' : factor === 0 ? 'paused' : `×${formatCount(factor)}`);
 
-interface LoadInit {
+interface ScaleControlsProps {
   readonly live: LiveState;
   readonly isPossible: boolean;
-  readonly give: (orders: readonly Order[]) => Promise<void>;
+  readonly give: (orders: readonly RunCommand[]) => Promise<void>;
 }
 
-function Load({ live: { factors }, isPossible, give }: LoadInit) {
-  const [group, setGroup] = useState(ALL);
+function ScaleControls({ live: { factors }, isPossible, give: send }: ScaleControlsProps) {
+  const [group, setGroup] = useState(ALL_GROUPS_CHOICE);
   // The selected group may not exist in a new run.
-  const chosen = factors.some((each) => each.group === group) ? group : ALL;
-  const to = (change: (now: GroupFactor) => number) => ordersTo(factors, chosen, change);
-  const button = (name: string, orders: readonly Order[]) => (
-    <button type="button" disabled={!isPossible || orders.length === 0} title={titleOf(orders)} onClick={() => void give(orders)}>
+  const chosen = factors.some((each) => each.group === group) ? group : ALL_GROUPS_CHOICE;
+  const to = (change: (now: GroupFactor) => number) => scaleCommands(factors, chosen, change);
+  const button = (name: string, orders: readonly RunCommand[]) => (
+    <button type="button" disabled={!isPossible || orders.length === 0} title={titleOf(orders)} onClick={() => void send(orders)}>
       {name}
     </button>
   );
@@ -142,10 +142,10 @@ function Load({ live: { factors }, isPossible, give }: LoadInit) {
       <label class="choice">
         Load of
         <select value={chosen} onChange={(event) => setGroup(event.currentTarget.value)}>
-          <option value={ALL}>all groups ({times(factorOf(factors, ALL))})</option>
+          <option value={ALL_GROUPS_CHOICE}>all groups ({times(selectedFactor(factors, ALL_GROUPS_CHOICE))})</option>
           {factors.map(({ group: name, factor }) => (
             <option key={name} value={name}>
-              {shown(name)} ({times(factor)})
+              {displayText(name)} ({times(factor)})
             </option>
           ))}
         </select>
@@ -171,18 +171,23 @@ function Load({ live: { factors }, isPossible, give }: LoadInit) {
           )}
         </>
       )}
-      <AnyFactor key={chosen} now={factorOf(factors, chosen)} isPossible={isPossible} onFactor={(factor) => void give(to(() => factor))} />
+      <FactorField
+        key={chosen}
+        now={selectedFactor(factors, chosen)}
+        isPossible={isPossible}
+        onFactor={(factor) => void send(to(() => factor))}
+      />
     </div>
   );
 }
 
-const titleOf = (orders: readonly Order[]): string =>
+const titleOf = (orders: readonly RunCommand[]): string =>
   orders
-    .map((order) => (order.order === 'scale' ? shown(words('quilt-swarm', 'scale', order.group, String(order.factor))) : ''))
+    .map((order) => (order.order === 'scale' ? displayText(shellJoin('quilt-swarm', 'scale', order.group, String(order.factor))) : ''))
     .join('\n');
 
 /** A field for an arbitrary factor. The typed value is kept until it is submitted. */
-function AnyFactor({ now, isPossible, onFactor }: { now: number | null; isPossible: boolean; onFactor: (factor: number) => void }) {
+function FactorField({ now, isPossible, onFactor }: { now: number | null; isPossible: boolean; onFactor: (factor: number) => void }) {
   const [text, setText] = useState('');
   const factor = Number(text);
   const isGood = text.trim() !== '' && factor >= 0 && factor <= FACTOR_MAX;

@@ -2,16 +2,16 @@
 // may refer to them. This is the only file that uses FileReader.
 
 import { FILE_BYTES_MAX } from '../../bounds.ts';
-import type { AddedView, FileRequest } from '../../protocol.ts';
-import { ApiProblem, api } from './api.ts';
+import type { AddedFilesView, FileRequest } from '../../protocol.ts';
+import { ApiError, api } from './api.ts';
 
 const FILES_MAX = 20;
 const TABLE = /\.(csv|tsv|xlsx)$/i;
 
-export interface Taken {
+export interface ImportResult {
   /** The original file name. */
   readonly name: string;
-  readonly added: AddedView | null;
+  readonly added: AddedFilesView | null;
   readonly error: unknown;
 }
 
@@ -19,36 +19,36 @@ function base64Of(file: Blob): Promise<string> {
   return new Promise((resolve, reject) => {
     const reader = new FileReader();
     reader.onload = () => resolve(String(reader.result).replace(/^[^,]*,/, ''));
-    reader.onerror = () => reject(new ApiProblem(0, 'this file cannot be read', 'it may be a folder, or it was deleted'));
+    reader.onerror = () => reject(new ApiError(0, 'this file cannot be read', 'it may be a folder, or it was deleted'));
     reader.readAsDataURL(file);
   });
 }
 
 /** `more.name` is omitted for pasted text. */
-export async function takeFile(file: Blob, more: Omit<FileRequest, 'base64'>): Promise<AddedView> {
+export async function importFile(file: Blob, more: Omit<FileRequest, 'base64'>): Promise<AddedFilesView> {
   const most = `${FILE_BYTES_MAX / 1024 ** 2} MB`;
   if (file.size > FILE_BYTES_MAX)
-    throw new ApiProblem(0, `this file is larger than ${most}`, 'record a shorter visit, or omit the response bodies');
-  if (file.size === 0) throw new ApiProblem(0, 'this file is empty', '');
+    throw new ApiError(0, `this file is larger than ${most}`, 'record a shorter visit, or omit the response bodies');
+  if (file.size === 0) throw new ApiError(0, 'this file is empty', '');
   return api.take({ base64: await base64Of(file), ...more });
 }
 
-export async function takeFiles(files: readonly File[]): Promise<readonly Taken[]> {
-  const taken: Taken[] = [];
+export async function importFiles(files: readonly File[]): Promise<readonly ImportResult[]> {
+  const results: ImportResult[] = [];
   const inOrder = [...files].sort((left, right) => Number(TABLE.test(right.name)) - Number(TABLE.test(left.name)));
   for (const file of inOrder.slice(0, FILES_MAX))
-    taken.push(
-      await takeFile(file, { name: file.name }).then(
+    results.push(
+      await importFile(file, { name: file.name }).then(
         (added) => ({ name: file.name, added, error: null }),
         (error: unknown) => ({ name: file.name, added: null, error }),
       ),
     );
   const left = inOrder.length - FILES_MAX;
   if (left > 0)
-    taken.push({
+    results.push({
       name: `${left} more`,
       added: null,
-      error: new ApiProblem(0, `at most ${FILES_MAX} files can be added at once`, 'drop the remaining files again'),
+      error: new ApiError(0, `at most ${FILES_MAX} files can be added at once`, 'drop the remaining files again'),
     });
-  return taken;
+  return results;
 }

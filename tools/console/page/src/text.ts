@@ -32,26 +32,26 @@ export const formatUnit = orNone((value, unit: MetricUnit) =>
 const invisible = /(?!\ufe0f)[\p{Default_Ignorable_Code_Point}\p{Surrogate}\u2028-\u202e\u2066-\u2069\u061c\ufff9-\ufffb\u2800\u00ad]/gu;
 const control = /[\u0000-\u001f\u007f-\u009f]/g;
 /** Matches more combining marks on one letter than any script uses. They would overlap the lines above. */
-const piled = /(\p{Mark}{4})(\p{Mark}+)/gu;
+const stackedMarks = /(\p{Mark}{4})(\p{Mark}+)/gu;
 
 /** Default length limit, so that a name of a megabyte cannot fill the page. */
-export const SHOWN_MAX = 300;
+export const DISPLAY_LENGTH_MAX = 300;
 
 /** Makes untrusted text safe to display: ESC becomes ␛, a newline ␊, and so on. Text beyond `max` characters is replaced by its length. */
-export function shown(text: string, max = SHOWN_MAX): string {
-  const short = cut(text, max);
+export function displayText(text: string, max = DISPLAY_LENGTH_MAX): string {
+  const short = truncateText(text, max);
   const visible = (short ?? text)
     .replace(control, (one) => {
       const code = one.charCodeAt(0);
       return code < 0x20 ? String.fromCharCode(0x2400 + code) : code === 0x7f ? '␡' : `⟨${code.toString(16)}⟩`;
     })
     .replace(invisible, (one) => `⟨${(one.codePointAt(0) ?? 0).toString(16)}⟩`)
-    .replace(piled, (_all, marks: string, more: string) => `${marks}⟨${[...more].length} marks⟩`);
+    .replace(stackedMarks, (_all, marks: string, more: string) => `${marks}⟨${[...more].length} marks⟩`);
   return short === null ? visible : `${visible}… (${text.length - short.length} more)`;
 }
 
 /** Truncates text to at most `max` characters without splitting a code point. Returns null if the text fits. */
-export function cut(text: string, max: number): string | null {
+export function truncateText(text: string, max: number): string | null {
   if (text.length <= max) return null;
   const end = /[\ud800-\udbff]/.test(text[max - 1] ?? '') ? max - 1 : max;
   return text.slice(0, end);
@@ -71,20 +71,20 @@ export function nameLengthOf(rows: readonly { readonly name: string }[]): number
     while (same < name.length && name[same] === before[same]) same += 1;
     return same < NAME_LENGTH ? 0 : same + DIFFERENCE_SHOWN;
   });
-  return Math.min(SHOWN_MAX, Math.max(NAME_LENGTH, ...needed));
+  return Math.min(DISPLAY_LENGTH_MAX, Math.max(NAME_LENGTH, ...needed));
 }
 
 const LONG_WORD = /\S{13}/;
-const PIECE = /.{1,20}/gsu;
+const SEGMENT = /.{1,20}/gsu;
 
 /**
  * Splits text at the positions where a line may break: after the punctuation in long names, and inside long words
  * without any. A table cell is then at least as wide as a segment, instead of a single letter.
  */
-export function pieces(text: string): readonly string[] {
+export function breakableSegments(text: string): readonly string[] {
   if (!LONG_WORD.test(text)) return [text];
   return text.split(/(?<=\s)(?=\S{13})|(?<=\S{13}\s)/).flatMap((part) => {
     if (!LONG_WORD.test(part)) return [part];
-    return part.split(/(?<=[_./:,;=&?}])(?=[^\s_./:,;=&?}])/).flatMap((name) => name.match(PIECE) ?? []);
+    return part.split(/(?<=[_./:,;=&?}])(?=[^\s_./:,;=&?}])/).flatMap((name) => name.match(SEGMENT) ?? []);
   });
 }

@@ -6,15 +6,15 @@ export type Theme = 'system' | 'light' | 'dark';
 const KEY = 'quilt-theme';
 const systemIsDark = matchMedia('(prefers-color-scheme: dark)');
 const listeners = new Set<() => void>();
-const tones = new Map<string, string>();
+const colors = new Map<string, string>();
 
-export function themeNow(): Theme {
+export function currentTheme(): Theme {
   const { theme } = document.documentElement.dataset;
   return theme === 'light' || theme === 'dark' ? theme : 'system';
 }
 
 function changed(): void {
-  tones.clear();
+  colors.clear();
   for (const listener of listeners) listener();
 }
 
@@ -31,17 +31,17 @@ export function startTheme(): void {
   systemIsDark.addEventListener('change', changed);
 }
 
-export function onTheme(listener: () => void): () => void {
+export function onThemeChange(listener: () => void): () => void {
   listeners.add(listener);
   return () => void listeners.delete(listener);
 }
 
 /** Returns the current value of the CSS variable `--name`. */
-export function tone(name: string): string {
-  let value = tones.get(name);
+export function themeColor(name: string): string {
+  let value = colors.get(name);
   if (value === undefined) {
     value = getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
-    tones.set(name, value);
+    colors.set(name, value);
   }
   return value;
 }

@@ -4,22 +4,22 @@
 import type { ThresholdResult } from '../../../../node/report/summary-types.ts';
 import { formatValue } from '../../../../node/report/units.ts';
 import { observedText, THRESHOLD_STATES } from '../../../../node/report/view/run.ts';
-import { Bar, Card, Chip, Text, type Tone } from './parts.tsx';
+import { Bar, Card, Chip, type Tone, UntrustedText } from './parts.tsx';
 import { formatShare, NONE } from './text.ts';
 
-const wantsMore = (expression: string): boolean => expression.includes('>');
+const isLowerLimit = (expression: string): boolean => expression.includes('>');
 
 /** Returns the remaining margin as a fraction of the limit. It is negative if the threshold is not met. */
-function roomOf({ expression, observed, limit }: ThresholdResult): number | null {
+function marginOf({ expression, observed, limit }: ThresholdResult): number | null {
   if (observed === null) return null;
   const scale = Math.abs(limit) || 1;
-  return (wantsMore(expression) ? observed - limit : limit - observed) / scale;
+  return (isLowerLimit(expression) ? observed - limit : limit - observed) / scale;
 }
 
 function toneOf(threshold: ThresholdResult, isMet: boolean): Tone {
   if (!isMet) return 'bad';
   if (threshold.state === 'no-samples') return 'calm';
-  return (roomOf(threshold) ?? 1) < 0.1 ? 'warn' : 'good';
+  return (marginOf(threshold) ?? 1) < 0.1 ? 'warn' : 'good';
 }
 
 interface ThresholdsProps {
@@ -44,16 +44,16 @@ export function Thresholds({ thresholds, when = 'now', isForming = false, isComp
       <ul class="thresholds">
         {thresholds.map((threshold) => {
           const { selector, expression, unit, observed, limit, state, abortOnFail } = threshold;
-          const room = roomOf(threshold);
+          const margin = marginOf(threshold);
           const tone = toneOf(threshold, isMet(threshold));
           const measured = observed === null ? NONE : observedText(threshold);
           const fill =
-            observed === null ? 0 : wantsMore(expression) ? limit / Math.max(1e-12, observed) : observed / (Math.abs(limit) || 1);
+            observed === null ? 0 : isLowerLimit(expression) ? limit / Math.max(1e-12, observed) : observed / (Math.abs(limit) || 1);
           return (
             <li key={selector + expression}>
               <div class="threshold-head">
                 <span class="threshold-name">
-                  <Text text={selector} max={64} /> <code>{expression}</code>
+                  <UntrustedText text={selector} max={64} /> <code>{expression}</code>
                 </span>
                 <Chip tone={tone}>{THRESHOLD_STATES[state].text}</Chip>
               </div>
@@ -63,7 +63,7 @@ export function Thresholds({ thresholds, when = 'now', isForming = false, isComp
                   {threshold.why ?? `${when} ${measured}`} · limit {formatValue(limit, unit)}
                   {abortOnFail ? ' · ends the run' : ''}
                 </span>
-                <span>{room === null ? '' : `${formatShare(Math.abs(room))} ${room >= 0 ? 'left' : 'over'}`}</span>
+                <span>{margin === null ? '' : `${formatShare(Math.abs(margin))} ${margin >= 0 ? 'left' : 'over'}`}</span>
               </div>
             </li>
           );

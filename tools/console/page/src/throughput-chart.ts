@@ -1,8 +1,8 @@
 // The throughput chart: requests per second and failed requests per second, summed over all kinds of requests.
 
 import { REQUEST_SERIES, type RequestSeries } from '../../../../node/report/request-series.ts';
-import type { ChartInit } from './chart-init.ts';
-import { ALL, type History, type MetricColumn, metricKey } from './history.ts';
+import type { ChartSpec } from './chart-init.ts';
+import { ALL_GROUPS_KEY, type MetricColumn, metricKey, type TimelineStore } from './history.ts';
 import { formatCount } from './text.ts';
 
 interface Throughput {
@@ -13,7 +13,7 @@ interface Throughput {
 /** A second without samples is stored as NaN and counts as zero here. */
 const valueAt = (column: Float32Array | null, index: number): number => column?.[index] || 0;
 
-function addSeries(sum: Throughput, history: History, series: RequestSeries, group: string): void {
+function addSeries(sum: Throughput, history: TimelineStore, series: RequestSeries, group: string): void {
   const column = (metric: string | undefined, name: MetricColumn): Float32Array | null =>
     metric === undefined ? null : history.column(metricKey(metric, group, name));
   const outcome = series.failed ?? series.passed;
@@ -31,8 +31,10 @@ function addSeries(sum: Throughput, history: History, series: RequestSeries, gro
 }
 
 /** Returns no chart if the group makes no requests. */
-export function throughputCharts(history: History, group: string): ChartInit[] {
-  const recorded = history.metrics.filter((series) => series.group !== ALL && (group === ALL || series.group === group));
+export function throughputCharts(history: TimelineStore, group: string): ChartSpec[] {
+  const recorded = history.metrics.filter(
+    (series) => series.group !== ALL_GROUPS_KEY && (group === ALL_GROUPS_KEY || series.group === group),
+  );
   const kinds = REQUEST_SERIES.filter((series) => recorded.some(({ metric }) => Object.values(series).includes(metric)));
   if (kinds.length === 0) return [];
   const groups = new Set(recorded.map((series) => series.group));

@@ -2,46 +2,46 @@
 
 import { useRef } from 'preact/hooks';
 import type { PlanView } from '../../protocol.ts';
-import { Text } from './parts.tsx';
+import { UntrustedText } from './parts.tsx';
 
-type GoodPlan = Extract<PlanView, { ok: true }>;
+type ValidPlan = Extract<PlanView, { ok: true }>;
 
-interface ValuesInit {
+interface VariablesFormProps {
   readonly plan: PlanView | null;
   readonly variables: Readonly<Record<string, string>>;
   readonly onVariables: (variables: Readonly<Record<string, string>>) => void;
 }
 
 /** Values that equal the scenario's defaults are not sent. */
-export function Values({ plan, variables, onVariables }: ValuesInit) {
-  const known = useRef<Pick<GoodPlan, 'variables' | 'descriptions'>>({ variables: {}, descriptions: {} });
+export function VariablesForm({ plan, variables, onVariables }: VariablesFormProps) {
+  const known = useRef<Pick<ValidPlan, 'variables' | 'descriptions'>>({ variables: {}, descriptions: {} });
   if (plan?.ok === true) known.current = plan;
-  const set = (name: string, value: string, usual: string): void => {
+  const set = (name: string, value: string, defaultValue: string): void => {
     const { [name]: _, ...rest } = variables;
-    onVariables(value === usual ? rest : { ...rest, [name]: value });
+    onVariables(value === defaultValue ? rest : { ...rest, [name]: value });
   };
   const { descriptions } = known.current;
   const rows = Object.entries(known.current.variables);
   if (rows.length === 0) return null;
   return (
     <form class="values-form" onSubmit={(event) => event.preventDefault()}>
-      {rows.map(([name, usual]) => (
+      {rows.map(([name, defaultValue]) => (
         <label key={name}>
           <span>
-            <Text text={name} max={32} />
+            <UntrustedText text={name} max={32} />
             {descriptions[name] !== undefined && (
               <span class="described">
                 {' '}
-                <Text text={descriptions[name]} max={60} />
+                <UntrustedText text={descriptions[name]} max={60} />
               </span>
             )}
           </span>
           <input
             type="text"
-            value={variables[name] ?? usual}
+            value={variables[name] ?? defaultValue}
             autocomplete="off"
             spellcheck={false}
-            onInput={(event) => set(name, event.currentTarget.value, usual)}
+            onInput={(event) => set(name, event.currentTarget.value, defaultValue)}
           />
         </label>
       ))}

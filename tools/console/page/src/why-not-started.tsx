@@ -8,10 +8,10 @@ const LINES_MAX = 5;
 export function WhyNotStarted({ plan, isLoadWrong }: { plan: PlanView | null; isLoadWrong: boolean }) {
   if (isLoadWrong) return <span class="bad">Cannot start: the number of virtual users, the rate or the duration is invalid.</span>;
   if (plan === null || (plan.ok && plan.unplaceable.length === 0)) return null;
-  return <span class="bad">Cannot start: {plan.ok ? 'some of the load cannot be placed; see the plan' : wordsOf(plan)}.</span>;
+  return <span class="bad">Cannot start: {plan.ok ? 'some of the load cannot be placed; see the plan' : describeProblems(plan)}.</span>;
 }
 
-function wordsOf({ problems }: Extract<PlanView, { ok: false }>): string {
+function describeProblems({ problems }: Extract<PlanView, { ok: false }>): string {
   const lines = [...new Set(problems.flatMap(({ line }) => line ?? []))].sort((left, right) => left - right);
   const count = problems.length === 1 ? 'the scenario has a problem' : `the scenario has ${problems.length} problems`;
   if (lines.length === 0) return count;

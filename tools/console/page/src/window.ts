@@ -1,6 +1,6 @@
 // The time range that all charts show. It either follows the run or stays where the user has panned to.
 
-export interface Stretch {
+export interface VisibleRange {
   readonly fromMs: number;
   readonly toMs: number;
 }
@@ -18,7 +18,7 @@ export class ChartWindow {
   #lastMs = 0;
   readonly #listeners = new Set<() => void>();
 
-  get stretch(): Stretch {
+  get range(): VisibleRange {
     const toMs = this.isFollowing ? this.#lastMs : this.#toMs;
     const fromMs = this.spanMs === null ? this.#firstMs : Math.max(this.#firstMs, toMs - this.spanMs);
     return { fromMs, toMs: Math.max(toMs, fromMs + SPAN_MIN_MS) };
@@ -63,7 +63,7 @@ export class ChartWindow {
   }
 
   pan(byMs: number): void {
-    const { fromMs, toMs } = this.stretch;
+    const { fromMs, toMs } = this.range;
     const spanMs = toMs - fromMs;
     this.spanMs = spanMs;
     this.#toMs = Math.min(this.#lastMs, Math.max(this.#firstMs + Math.min(spanMs, this.#lastMs - this.#firstMs), toMs + byMs));
@@ -72,13 +72,13 @@ export class ChartWindow {
   }
 
   /** A `factor` below 1 zooms in. The point at this fraction of the width stays fixed. */
-  zoom(factor: number, atShare = 1): void {
-    const { fromMs, toMs } = this.stretch;
+  zoom(factor: number, anchorFraction = 1): void {
+    const { fromMs, toMs } = this.range;
     const wholeMs = Math.max(SPAN_MIN_MS, this.#lastMs - this.#firstMs);
     const spanMs = Math.min(wholeMs, Math.max(SPAN_MIN_MS, (toMs - fromMs) * factor));
-    const staysMs = fromMs + (toMs - fromMs) * atShare;
+    const anchorMs = fromMs + (toMs - fromMs) * anchorFraction;
     this.spanMs = spanMs >= wholeMs ? null : spanMs;
-    this.#toMs = Math.min(this.#lastMs, staysMs + spanMs * (1 - atShare));
+    this.#toMs = Math.min(this.#lastMs, anchorMs + spanMs * (1 - anchorFraction));
     this.isFollowing = this.spanMs === null || this.#toMs >= this.#lastMs;
     this.changed();
   }

@@ -3,24 +3,24 @@
 // its own host, so the gatekeeper cannot be made to connect to a third party.
 
 import { fromAliases, fromTransport, hexOf, toAliases, toTransport } from '../../../../node/h323/addresses.ts';
-import type { Address } from '../../../../node/h323/types.ts';
+import type { H323Address } from '../../../../node/h323/types.ts';
 import type { NetAddress } from '../../../../node/media/udp.ts';
 import { H225_PROTOCOL } from '../../../../node/wire/h323/h225-common.ts';
 import { HMAC_SHA1_96 } from '../../../../node/wire/h323/h235-auth.ts';
 import type { RasBody, RasMessage } from '../../../../node/wire/h323/ras.ts';
 import { bandwidthUnits } from '../../../../node/wire/h323/ras-messages.ts';
-import type { Objection } from './password-check.ts';
+import type { RasSecurityError } from './password-check.ts';
 import type { GatekeeperInit } from './types.ts';
-import type { Member, Zone } from './zone.ts';
+import type { GatekeeperZone, ZoneMember } from './zone.ts';
 
 export const GATEKEEPER_ID = 'quilt-target';
 
-const OPENING = { protocolIdentifier: H225_PROTOCOL, gatekeeperIdentifier: GATEKEEPER_ID };
+const COMMON_FIELDS = { protocolIdentifier: H225_PROTOCOL, gatekeeperIdentifier: GATEKEEPER_ID };
 const TIME_TO_LIVE_S_MAX = 600;
 const ALIASES_MAX = 16;
 const REPORT_EVERY_S = 120;
 /** Tolerates the loss of two consecutive reports. */
-const CALL_LIFE_MS = 3.5 * REPORT_EVERY_S * 1000;
+const CALL_TTL_MS = 3.5 * REPORT_EVERY_S * 1000;
 /** A call may get less bandwidth than requested, as long as G.711 fits. */
 const UNITS_MIN = bandwidthUnits(64_000);
 const PARTIES_MAX = 2;
@@ -40,9 +40,9 @@ const NO_UUIES = {
   notify: false,
 };
 
-export interface Desk {
+export interface GatekeeperContext {
   readonly init: GatekeeperInit;
-  readonly zone: Zone;
+  readonly zone: GatekeeperZone;
   readonly rasPort: number;
   /** Null for direct call signaling. */
   readonly relayPort: number | null;
@@ -56,50 +56,53 @@ export const callIdOf = ({ callIdentifier, conferenceID }: CallName): string => 
 
 /** A socket on :: reports IPv4 peers as IPv4-mapped IPv6 addresses. */
 const hostOf = (from: NetAddress): string => from.host.replace(/^::ffff:(?=\d+\.)/, '');
-const ours = ({ init }: Desk, from: NetAddress, port: number): Address => ({ host: init.localHost(hostOf(from)), port });
+const localAddress = ({ init }: GatekeeperContext, from: NetAddress, port: number): H323Address => ({
+  host: init.localHost(hostOf(from)),
+  port,
+});
 
 /** Returns null for a message that needs no response. */
-export function answerTo(desk: Desk, message: RasMessage, from: NetAddress): RasMessage | null {
-  if (message.gatekeeperRequest !== undefined) return discover(desk, message.gatekeeperRequest, from);
-  if (message.registrationRequest !== undefined) return register(desk, message.registrationRequest, from);
-  if (message.unregistrationRequest !== undefined) return unregister(desk, message.unregistrationRequest, from);
-  if (message.admissionRequest !== undefined) return admit(desk, message.admissionRequest, from);
-  if (message.bandwidthRequest !== undefined) return changeBandwidth(desk, message.bandwidthRequest, from);
-  if (message.disengageRequest !== undefined) return disengage(desk, message.disengageRequest, from);
-  if (message.infoRequestResponse !== undefined) noteReport(desk, message.infoRequestResponse, from);
+export function handleRasMessage(context: GatekeeperContext, message: RasMessage, from: NetAddress): RasMessage | null {
+  if (message.gatekeeperRequest !== undefined) return discover(context, message.gatekeeperRequest, from);
+  if (message.registrationRequest !== undefined) return register(context, message.registrationRequest, from);
+  if (message.unregistrationRequest !== undefined) return unregister(context, message.unregistrationRequest, from);
+  if (message.admissionRequest !== undefined) return admit(context, message.admissionRequest, from);
+  if (message.bandwidthRequest !== undefined) return changeBandwidth(context, message.bandwidthRequest, from);
+  if (message.disengageRequest !== undefined) return disengage(context, message.disengageRequest, from);
+  if (message.infoRequestResponse !== undefined) noteReport(context, message.infoRequestResponse, from);
   return null;
 }
 
-export function denialOf(message: RasMessage, requestSeqNum: number, objection: Objection): RasMessage | null {
+export function denialOf(message: RasMessage, requestSeqNum: number, objection: RasSecurityError): RasMessage | null {
   // The network may have duplicated the request, and a reject would then race the confirm.
   if (objection === 'securityReplay') return null;
   const rejectReason = objection === 'securityDenial' ? { securityDenial: null } : { securityError: { [objection]: null } };
   const reject = { requestSeqNum, rejectReason };
-  if (message.registrationRequest !== undefined) return { registrationReject: { ...OPENING, ...reject } };
+  if (message.registrationRequest !== undefined) return { registrationReject: { ...COMMON_FIELDS, ...reject } };
   if (message.unregistrationRequest !== undefined) return { unregistrationReject: reject };
   if (message.admissionRequest !== undefined) return { admissionReject: reject };
   if (message.bandwidthRequest !== undefined) return { bandwidthReject: { ...reject, allowedBandWidth: 0 } };
   return message.disengageRequest === undefined ? null : { disengageReject: reject };
 }
 
-function discover(desk: Desk, request: RasBody<'gatekeeperRequest'>, from: NetAddress): RasMessage {
+function discover(context: GatekeeperContext, request: RasBody<'gatekeeperRequest'>, from: NetAddress): RasMessage {
   const { requestSeqNum, gatekeeperIdentifier = GATEKEEPER_ID } = request;
-  const opening = { ...OPENING, requestSeqNum };
-  if (gatekeeperIdentifier !== GATEKEEPER_ID) return { gatekeeperReject: { ...opening, rejectReason: { terminalExcluded: null } } };
-  const security = desk.init.password === null ? {} : { authenticationMode: { pwdHash: null }, algorithmOID: HMAC_SHA1_96 };
-  return { gatekeeperConfirm: { ...opening, ...security, rasAddress: toTransport(ours(desk, from, desk.rasPort)) } };
+  const common = { ...COMMON_FIELDS, requestSeqNum };
+  if (gatekeeperIdentifier !== GATEKEEPER_ID) return { gatekeeperReject: { ...common, rejectReason: { terminalExcluded: null } } };
+  const security = context.init.password === null ? {} : { authenticationMode: { pwdHash: null }, algorithmOID: HMAC_SHA1_96 };
+  return { gatekeeperConfirm: { ...common, ...security, rasAddress: toTransport(localAddress(context, from, context.rasPort)) } };
 }
 
-function register(desk: Desk, request: RasBody<'registrationRequest'>, from: NetAddress): RasMessage {
-  const opening = { ...OPENING, requestSeqNum: request.requestSeqNum };
-  const entered = enter(desk, request, from);
-  if (!('id' in entered)) return { registrationReject: { ...opening, rejectReason: entered } };
+function register(context: GatekeeperContext, request: RasBody<'registrationRequest'>, from: NetAddress): RasMessage {
+  const common = { ...COMMON_FIELDS, requestSeqNum: request.requestSeqNum };
+  const entered = enter(context, request, from);
+  if (!('id' in entered)) return { registrationReject: { ...common, rejectReason: entered } };
   const timeToLive = Math.min(request.timeToLive ?? Infinity, TIME_TO_LIVE_S_MAX);
-  entered.expiresMs = desk.init.clock.nowMs() + timeToLive * 1000;
+  entered.expiresMs = context.init.clock.nowMs() + timeToLive * 1000;
   return {
     registrationConfirm: {
-      ...opening,
-      callSignalAddress: desk.relayPort === null ? [] : [toTransport(ours(desk, from, desk.relayPort))],
+      ...common,
+      callSignalAddress: context.relayPort === null ? [] : [toTransport(localAddress(context, from, context.relayPort))],
       terminalAlias: toAliases(entered.aliases),
       endpointIdentifier: entered.id,
       timeToLive,
@@ -110,11 +113,11 @@ function register(desk: Desk, request: RasBody<'registrationRequest'>, from: Net
 }
 
 function enter(
-  desk: Desk,
+  context: GatekeeperContext,
   request: RasBody<'registrationRequest'>,
   from: NetAddress,
-): Member | RasBody<'registrationReject'>['rejectReason'] {
-  const { zone, init } = desk;
+): ZoneMember | RasBody<'registrationReject'>['rejectReason'] {
+  const { zone, init } = context;
   if (request.keepAlive === true) return zone.member(request.endpointIdentifier, from) ?? { fullRegistrationRequired: null };
   if ((request.gatekeeperIdentifier ?? GATEKEEPER_ID) !== GATEKEEPER_ID) return { discoveryRequired: null };
   const signalAddress = request.callSignalAddress.map(fromTransport).find((address) => address?.host === hostOf(from));
@@ -127,12 +130,19 @@ function enter(
   if (taken.length > 0) return { duplicateAlias: toAliases(taken) };
   if (earlier !== undefined) zone.remove(earlier);
   if (zone.counts().registrations >= init.registrationsMax) return { resourceUnavailable: null };
-  const member: Member = { id: earlier?.id ?? desk.nextId(), rasAddress: from, signalAddress, aliases, calls: new Set(), expiresMs: 0 };
+  const member: ZoneMember = {
+    id: earlier?.id ?? context.nextId(),
+    rasAddress: from,
+    signalAddress,
+    aliases,
+    calls: new Set(),
+    expiresMs: 0,
+  };
   zone.add(member);
   return member;
 }
 
-function unregister({ zone }: Desk, request: RasBody<'unregistrationRequest'>, from: NetAddress): RasMessage {
+function unregister({ zone }: GatekeeperContext, request: RasBody<'unregistrationRequest'>, from: NetAddress): RasMessage {
   const { requestSeqNum, endpointIdentifier, callSignalAddress } = request;
   const member = zone.member(endpointIdentifier ?? zone.memberAt(fromTransport(callSignalAddress[0]))?.id, from);
   if (member === undefined) return { unregistrationReject: { requestSeqNum, rejectReason: { notCurrentlyRegistered: null } } };
@@ -140,27 +150,27 @@ function unregister({ zone }: Desk, request: RasBody<'unregistrationRequest'>, f
   return { unregistrationConfirm: { requestSeqNum } };
 }
 
-function admit(desk: Desk, request: RasBody<'admissionRequest'>, from: NetAddress): RasMessage {
-  const { zone, init, relayPort } = desk;
+function admit(context: GatekeeperContext, request: RasBody<'admissionRequest'>, from: NetAddress): RasMessage {
+  const { zone, init, relayPort } = context;
   const { requestSeqNum } = request;
   const reject = (rejectReason: RasBody<'admissionReject'>['rejectReason']) => ({ admissionReject: { requestSeqNum, rejectReason } });
   const member = zone.member(request.endpointIdentifier, from);
   if (member === undefined) return reject({ callerNotRegistered: null });
-  const destination = request.answerCall ? member.signalAddress : destinationOf(desk, request, from);
+  const destination = request.answerCall ? member.signalAddress : destinationOf(context, request, from);
   if (destination === null) return reject({ calledPartyNotRegistered: null });
   const id = callIdOf(request);
   const known = zone.call(id);
   if (known === undefined && zone.counts().calls >= init.callsMax) return reject({ resourceUnavailable: null });
-  if (known?.shares.size === PARTIES_MAX && !known.shares.has(member)) return reject({ invalidPermission: null });
+  if (known?.allocations.size === PARTIES_MAX && !known.allocations.has(member)) return reject({ invalidPermission: null });
   const bandWidth = Math.min(request.bandWidth, zone.unitsFor(known));
   if (bandWidth < Math.min(request.bandWidth, UNITS_MIN)) return reject({ requestDenied: null });
-  zone.hold(known ?? { id, destination, shares: new Map(), expiresMs: init.clock.nowMs() + CALL_LIFE_MS }, member, bandWidth);
+  zone.hold(known ?? { id, destination, allocations: new Map(), expiresMs: init.clock.nowMs() + CALL_TTL_MS }, member, bandWidth);
   return {
     admissionConfirm: {
       requestSeqNum,
       bandWidth,
       callModel: relayPort === null ? { direct: null } : { gatekeeperRouted: null },
-      destCallSignalAddress: toTransport(relayPort === null ? destination : ours(desk, from, relayPort)),
+      destCallSignalAddress: toTransport(relayPort === null ? destination : localAddress(context, from, relayPort)),
       irrFrequency: REPORT_EVERY_S,
       willRespondToIRR: false,
       uuiesRequested: NO_UUIES,
@@ -168,17 +178,17 @@ function admit(desk: Desk, request: RasBody<'admissionRequest'>, from: NetAddres
   };
 }
 
-function destinationOf(desk: Desk, request: RasBody<'admissionRequest'>, from: NetAddress): Address | null {
-  const { zone, init } = desk;
+function destinationOf(context: GatekeeperContext, request: RasBody<'admissionRequest'>, from: NetAddress): H323Address | null {
+  const { zone, init } = context;
   const aliases = fromAliases(request.destinationInfo);
-  const dialled = fromTransport(request.destCallSignalAddress);
-  const callee = aliases.map((alias) => zone.memberNamed(alias)).find((member) => member !== undefined) ?? zone.memberAt(dialled);
+  const dialed = fromTransport(request.destCallSignalAddress);
+  const callee = aliases.map((alias) => zone.memberNamed(alias)).find((member) => member !== undefined) ?? zone.memberAt(dialed);
   if (callee !== undefined) return callee.signalAddress;
-  const bridge = ours(desk, from, init.bridgePort);
-  return aliases.some(init.isRoom) || (dialled?.host === bridge.host && dialled.port === bridge.port) ? bridge : null;
+  const bridge = localAddress(context, from, init.bridgePort);
+  return aliases.some(init.isRoom) || (dialed?.host === bridge.host && dialed.port === bridge.port) ? bridge : null;
 }
 
-function changeBandwidth({ zone }: Desk, request: RasBody<'bandwidthRequest'>, from: NetAddress): RasMessage {
+function changeBandwidth({ zone }: GatekeeperContext, request: RasBody<'bandwidthRequest'>, from: NetAddress): RasMessage {
   const { requestSeqNum, bandWidth } = request;
   const reject = (rejectReason: RasBody<'bandwidthReject'>['rejectReason'], allowedBandWidth = 0) => ({
     bandwidthReject: { requestSeqNum, rejectReason, allowedBandWidth },
@@ -186,13 +196,13 @@ function changeBandwidth({ zone }: Desk, request: RasBody<'bandwidthRequest'>, f
   const member = zone.member(request.endpointIdentifier, from);
   const call = zone.call(callIdOf(request));
   if (member === undefined) return reject({ notBound: null });
-  if (call === undefined || !call.shares.has(member)) return reject({ invalidConferenceID: null });
+  if (call === undefined || !call.allocations.has(member)) return reject({ invalidConferenceID: null });
   if (bandWidth > zone.unitsFor(call)) return reject({ insufficientResources: null }, zone.unitsFor(call));
   zone.hold(call, member, bandWidth);
   return { bandwidthConfirm: { requestSeqNum, bandWidth } };
 }
 
-function disengage({ zone }: Desk, request: RasBody<'disengageRequest'>, from: NetAddress): RasMessage {
+function disengage({ zone }: GatekeeperContext, request: RasBody<'disengageRequest'>, from: NetAddress): RasMessage {
   const { requestSeqNum } = request;
   const member = zone.member(request.endpointIdentifier, from);
   if (member === undefined) return { disengageReject: { requestSeqNum, rejectReason: { notRegistered: null } } };
@@ -201,10 +211,10 @@ function disengage({ zone }: Desk, request: RasBody<'disengageRequest'>, from: N
   return { disengageConfirm: { requestSeqNum } };
 }
 
-function noteReport({ zone, init }: Desk, report: RasBody<'infoRequestResponse'>, from: NetAddress): void {
+function noteReport({ zone, init }: GatekeeperContext, report: RasBody<'infoRequestResponse'>, from: NetAddress): void {
   const member = zone.member(report.endpointIdentifier, from);
   for (const info of report.perCallInfo ?? []) {
     const call = zone.call(callIdOf(info));
-    if (call !== undefined && member?.calls.has(call)) call.expiresMs = init.clock.nowMs() + CALL_LIFE_MS;
+    if (call !== undefined && member?.calls.has(call)) call.expiresMs = init.clock.nowMs() + CALL_TTL_MS;
   }
 }

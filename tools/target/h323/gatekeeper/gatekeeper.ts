@@ -4,13 +4,19 @@
 import { toTransport } from '../../../../node/h323/addresses.ts';
 import type { NetAddress, UdpSocket } from '../../../../node/media/udp.ts';
 import { RasMessage } from '../../../../node/wire/h323/ras.ts';
-import { commonFields, encodeRas, isAnswer, notUnderstood, reasonName } from '../../../../node/wire/h323/ras-messages.ts';
-import { chosen, decodePer } from '../../../../node/wire/per/codec.ts';
-import { answerTo, type Desk, denialOf, GATEKEEPER_ID } from './answers.ts';
+import {
+  encodeRas,
+  isRasResponse,
+  rasCommonFields,
+  reasonName,
+  unknownMessageResponseFor,
+} from '../../../../node/wire/h323/ras-messages.ts';
+import { choiceName, decodePer } from '../../../../node/wire/per/codec.ts';
+import { denialOf, GATEKEEPER_ID, type GatekeeperContext, handleRasMessage } from './answers.ts';
 import { PasswordCheck } from './password-check.ts';
 import { startRelay } from './relay.ts';
 import type { Gatekeeper, GatekeeperInit } from './types.ts';
-import { Zone } from './zone.ts';
+import { GatekeeperZone } from './zone.ts';
 
 /** Each sweep visits all registrations. */
 const SWEEP_MS = 1_000;
@@ -27,7 +33,7 @@ const SERVED: Readonly<Record<string, string>> = {
   infoRequestResponse: 'IRR',
 };
 
-interface Server extends Desk {
+interface Server extends GatekeeperContext {
   readonly socket: UdpSocket;
   readonly passwords: PasswordCheck | null;
   /** Sequence number of the gatekeeper's last request. */
@@ -37,7 +43,7 @@ interface Server extends Desk {
 /** Starts the gatekeeper. Rejects with the system error if a port is unavailable. */
 export async function startGatekeeper(init: GatekeeperInit): Promise<Gatekeeper> {
   const { clock, wallMs, network, host, port, password } = init;
-  const zone = new Zone(Math.floor((init.bitsPerSecondMax ?? Infinity) / UNIT_BITS));
+  const zone = new GatekeeperZone(Math.floor((init.bitsPerSecondMax ?? Infinity) / UNIT_BITS));
   const passwords = password === null ? null : new PasswordCheck({ password, senderId: GATEKEEPER_ID, wallMs });
   const relay = init.isRouted ? await startRelay(init, zone, passwords) : null;
   let server: Server | null = null;
@@ -76,27 +82,27 @@ function receive(server: Server, bytes: Uint8Array, from: NetAddress): void {
   const decoded = decodePer(RasMessage, bytes);
   if (!decoded.ok) return init.onCount('malformed');
   const message = decoded.value;
-  const name = SERVED[chosen(message)];
+  const name = SERVED[choiceName(message)];
   if (name === undefined) {
-    if (!isAnswer(message)) socket.send(encodeRas(notUnderstood(message, bytes), null), from);
+    if (!isRasResponse(message)) socket.send(encodeRas(unknownMessageResponseFor(message, bytes), null), from);
     return;
   }
   init.onCount(name);
-  const { requestSeqNum = 1, cryptoTokens, endpointIdentifier } = commonFields(message);
+  const { requestSeqNum = 1, cryptoTokens, endpointIdentifier } = rasCommonFields(message);
   const check = name === 'GRQ' ? null : passwords;
-  const objection = check?.objectionTo(bytes, cryptoTokens) ?? null;
-  if (objection !== null) {
-    init.onCount(objection);
-    const denial = denialOf(message, requestSeqNum, objection);
+  const securityError = check?.verify(bytes, cryptoTokens) ?? null;
+  if (securityError !== null) {
+    init.onCount(securityError);
+    const denial = denialOf(message, requestSeqNum, securityError);
     // Send it unsigned, because a signature would allow an offline password attack.
     if (denial !== null) socket.send(encodeRas(denial, null), from);
     return;
   }
-  const answer = answerTo(server, message, from);
-  if (answer === null) return;
-  const { rejectReason, endpointIdentifier: receiverId = endpointIdentifier } = commonFields(answer);
+  const response = handleRasMessage(server, message, from);
+  if (response === null) return;
+  const { rejectReason, endpointIdentifier: receiverId = endpointIdentifier } = rasCommonFields(response);
   if (rejectReason !== undefined) init.onCount(reasonName(rejectReason));
-  socket.send(encodeRas(answer, check?.signerFor(receiverId) ?? null), from);
+  socket.send(encodeRas(response, check?.signerFor(receiverId) ?? null), from);
 }
 
 /** Notifies each expired terminal once. A terminal that misses the URQ finds out from the response to its next request. */

@@ -4,13 +4,13 @@
 
 import { hash } from 'node:crypto';
 import type { CryptoH323Token } from '../../../../node/wire/h323/h225-common.ts';
-import { Signer, type SignerInit } from '../../../../node/wire/h323/h235-auth.ts';
+import { H235Signer, type H235SignerInit } from '../../../../node/wire/h323/h235-auth.ts';
 
 const SKEW_S_MAX = 300;
 /** The replay cache holds between this many and twice this many recent messages. Older replays are detected only by their timestamp. */
-const REMEMBERED = 100_000;
+const REPLAY_CACHE_SIZE = 100_000;
 
-export type Objection =
+export type RasSecurityError =
   | 'securityDenial'
   | 'securityIntegrityFailed'
   | 'securityWrongGeneralID'
@@ -18,23 +18,23 @@ export type Objection =
   | 'securityReplay';
 
 export class PasswordCheck {
-  readonly #signer: Signer;
+  readonly #signer: H235Signer;
   readonly #wallMs: () => number;
   #newer = new Set<string>();
   #older = new Set<string>();
 
-  constructor(init: SignerInit) {
-    this.#signer = new Signer(init);
+  constructor(init: H235SignerInit) {
+    this.#signer = new H235Signer(init);
     this.#wallMs = init.wallMs;
   }
 
   /** Returns a signer that is valid until the next call. */
-  signerFor(endpointId: string | undefined): Signer {
+  signerFor(endpointId: string | undefined): H235Signer {
     this.#signer.receiverId = endpointId;
     return this.#signer;
   }
 
-  objectionTo(message: Uint8Array, tokens: readonly CryptoH323Token[] | undefined): Objection | null {
+  verify(message: Uint8Array, tokens: readonly CryptoH323Token[] | undefined): RasSecurityError | null {
     const token = this.#signer.verify(message, tokens);
     if (token === 'unsigned') return 'securityDenial';
     if (token === 'forged') return 'securityIntegrityFailed';
@@ -43,7 +43,7 @@ export class PasswordCheck {
     if (Math.abs((token.timeStamp ?? 0) - this.#wallMs() / 1000) > SKEW_S_MAX) return 'securityWrongSyncTime';
     const digest = hash('sha1', message, 'base64');
     if (this.#newer.has(digest) || this.#older.has(digest)) return 'securityReplay';
-    if (this.#newer.size === REMEMBERED) [this.#older, this.#newer] = [this.#newer, new Set()];
+    if (this.#newer.size === REPLAY_CACHE_SIZE) [this.#older, this.#newer] = [this.#newer, new Set()];
     this.#newer.add(digest);
     return null;
   }

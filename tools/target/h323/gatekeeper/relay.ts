@@ -12,7 +12,7 @@ import { decodePer, encodePer } from '../../../../node/wire/per/codec.ts';
 import { callIdOf } from './answers.ts';
 import type { PasswordCheck } from './password-check.ts';
 import type { GatekeeperInit } from './types.ts';
-import type { Zone, ZoneCall } from './zone.ts';
+import type { GatekeeperZone, ZoneCall } from './zone.ts';
 
 /** Time limit from the caller's connection until the connection to the callee is established. */
 const JOIN_MS = 10_000;
@@ -27,9 +27,9 @@ export interface Relay {
   close(): Promise<void>;
 }
 
-interface Exchange {
+interface RelayContext {
   readonly init: GatekeeperInit;
-  readonly zone: Zone;
+  readonly zone: GatekeeperZone;
   readonly passwords: PasswordCheck | null;
   readonly sockets: Set<Socket>;
   /** An admission is valid for one connection, which also stops a call that loops back to the relay. */
@@ -43,29 +43,29 @@ interface Arrival {
 
 type Reason = 'noPermission' | 'securityDenied' | 'unreachableDestination';
 
-export async function startRelay(init: GatekeeperInit, zone: Zone, passwords: PasswordCheck | null): Promise<Relay> {
-  const exchange: Exchange = { init, zone, passwords, sockets: new Set(), relayed: new WeakSet() };
-  const server = createServer({ noDelay: true }, (caller) => awaitSetup(exchange, caller));
+export async function startRelay(init: GatekeeperInit, zone: GatekeeperZone, passwords: PasswordCheck | null): Promise<Relay> {
+  const context: RelayContext = { init, zone, passwords, sockets: new Set(), relayed: new WeakSet() };
+  const server = createServer({ noDelay: true }, (caller) => awaitSetup(context, caller));
   server.maxConnections = init.callsMax + SPARE_CONNECTIONS;
   await once(server.listen({ host: init.host, port: 0, backlog: BACKLOG }), 'listening');
   for (const event of ['drop', 'error']) server.on(event, () => init.onCount('gatekeeperResources'));
   return {
     port: (server.address() as AddressInfo).port,
     async close() {
-      for (const socket of exchange.sockets) socket.destroy();
+      for (const socket of context.sockets) socket.destroy();
       await new Promise((resolve) => server.close(resolve));
     },
   };
 }
 
-function track({ sockets }: Exchange, socket: Socket): Socket {
+function track({ sockets }: RelayContext, socket: Socket): Socket {
   sockets.add(socket);
   // Every error is followed by 'close', which does the cleanup.
   return socket.on('error', () => {}).on('close', () => sockets.delete(socket));
 }
 
-function awaitSetup(exchange: Exchange, caller: Socket): void {
-  const { clock, onCount } = exchange.init;
+function awaitSetup(context: RelayContext, caller: Socket): void {
+  const { clock, onCount } = context.init;
   const timer = clock.at(clock.nowMs() + JOIN_MS, () => caller.destroy());
   const stopTimer = (): void => clock.cancel(timer);
   const chunks: Buffer[] = [];
@@ -82,25 +82,25 @@ function awaitSetup(exchange: Exchange, caller: Socket): void {
     caller.off('data', onData).pause();
     caller.unshift(Buffer.concat(chunks.splice(0)));
     const arrival = first && arrivalOf(first);
-    if (first !== undefined && arrival !== undefined) return join(exchange, caller, first, arrival, stopTimer);
+    if (first !== undefined && arrival !== undefined) return join(context, caller, first, arrival, stopTimer);
     onCount('malformed');
     caller.destroy();
   };
-  track(exchange, caller).on('data', onData).on('close', stopTimer);
+  track(context, caller).on('data', onData).on('close', stopTimer);
 }
 
-function join(exchange: Exchange, caller: Socket, message: Uint8Array, arrival: Arrival, onJoined: () => void): void {
-  const { init, zone, passwords, relayed } = exchange;
-  const refuse = (reason: Reason): void => {
+function join(context: RelayContext, caller: Socket, message: Uint8Array, arrival: Arrival, onJoined: () => void): void {
+  const { init, zone, passwords, relayed } = context;
+  const reject = (reason: Reason): void => {
     init.onCount(reason);
     caller.resume().end(releaseOf(arrival, reason));
   };
   const call = zone.call(callIdOf(arrival.setup));
-  if (call === undefined || relayed.has(call)) return refuse('noPermission');
-  if (passwords?.objectionTo(message, arrival.setup.cryptoTokens) != null) return refuse('securityDenied');
+  if (call === undefined || relayed.has(call)) return reject('noPermission');
+  if (passwords?.verify(message, arrival.setup.cryptoTokens) != null) return reject('securityDenied');
   relayed.add(call);
-  const callee = track(exchange, connect({ ...call.destination, noDelay: true }));
-  const onUnreachable = (): void => refuse('unreachableDestination');
+  const callee = track(context, connect({ ...call.destination, noDelay: true }));
+  const onUnreachable = (): void => reject('unreachableDestination');
   caller.on('close', () => (callee.connecting ? callee.destroy() : callee.destroySoon()));
   callee.once('error', onUnreachable).once('connect', () => {
     init.onCount('relayed');

@@ -1,7 +1,7 @@
 // The interface of the target's gatekeeper (`startGatekeeper` in gatekeeper.ts). The bridge is known by its port and
 // its room aliases; all other terminals must register.
 
-import type { Alias, H323StackInit } from '../../../../node/h323/types.ts';
+import type { H323Alias, H323StackInit } from '../../../../node/h323/types.ts';
 
 export interface GatekeeperInit extends Pick<H323StackInit, 'clock' | 'wallMs' | 'network' | 'host'> {
   /** The UDP port, or 0 for any. */
@@ -10,7 +10,7 @@ export interface GatekeeperInit extends Pick<H323StackInit, 'clock' | 'wallMs' |
   readonly localHost: (peerHost: string) => string;
   readonly bridgePort: number;
   /** Called for aliases that no terminal has registered. */
-  readonly isRoom: (alias: Alias) => boolean;
+  readonly isRoom: (alias: H323Alias) => boolean;
   /** Whether call signaling is routed through a TCP port of the gatekeeper. */
   readonly isRouted: boolean;
   /** The H.235.1 password, shared by all users. */

@@ -3,34 +3,34 @@
 // admitted.
 
 import { addressText } from '../../../../node/h323/addresses.ts';
-import type { Address, Alias } from '../../../../node/h323/types.ts';
+import type { H323Address, H323Alias } from '../../../../node/h323/types.ts';
 import type { NetAddress } from '../../../../node/media/udp.ts';
 
-export interface Member {
+export interface ZoneMember {
   readonly id: string;
   /** The source address of its RRQ. */
   readonly rasAddress: NetAddress;
-  readonly signalAddress: Address;
-  readonly aliases: readonly Alias[];
+  readonly signalAddress: H323Address;
+  readonly aliases: readonly H323Alias[];
   readonly calls: Set<ZoneCall>;
   expiresMs: number;
 }
 
 export interface ZoneCall {
   readonly id: string;
-  readonly destination: Address;
-  readonly shares: Map<Member, number>;
+  readonly destination: H323Address;
+  readonly allocations: Map<ZoneMember, number>;
   /** The call expires without status reports, so that a lost DRQ does not hold bandwidth forever. */
   expiresMs: number;
 }
 
-const unitsOf = (call: ZoneCall | undefined): number => Math.max(0, ...(call?.shares.values() ?? []));
+const unitsOf = (call: ZoneCall | undefined): number => Math.max(0, ...(call?.allocations.values() ?? []));
 
-export class Zone {
-  readonly #members = new Map<string, Member>();
+export class GatekeeperZone {
+  readonly #members = new Map<string, ZoneMember>();
   /** Keyed by text only, because a number may be registered as digits and dialed as a name. */
-  readonly #byAlias = new Map<string, Member>();
-  readonly #byAddress = new Map<string, Member>();
+  readonly #byAlias = new Map<string, ZoneMember>();
+  readonly #byAddress = new Map<string, ZoneMember>();
   readonly #calls = new Map<string, ZoneCall>();
   readonly #unitsMax: number;
   #units = 0;
@@ -44,16 +44,16 @@ export class Zone {
   }
 
   /** Returns a registration only if the request comes from its address, which prevents impersonation. */
-  member(id: string | undefined, from: NetAddress): Member | undefined {
+  member(id: string | undefined, from: NetAddress): ZoneMember | undefined {
     const member = this.#members.get(id ?? '');
     return member?.rasAddress === from ? member : undefined;
   }
 
-  memberNamed({ text }: Alias): Member | undefined {
+  memberNamed({ text }: H323Alias): ZoneMember | undefined {
     return this.#byAlias.get(text);
   }
 
-  memberAt(signalAddress: Address | null): Member | undefined {
+  memberAt(signalAddress: H323Address | null): ZoneMember | undefined {
     return signalAddress === null ? undefined : this.#byAddress.get(addressText(signalAddress));
   }
 
@@ -61,13 +61,13 @@ export class Zone {
     return this.#calls.get(id);
   }
 
-  add(member: Member): void {
+  add(member: ZoneMember): void {
     this.#members.set(member.id, member);
     this.#byAddress.set(addressText(member.signalAddress), member);
     for (const { text } of member.aliases) this.#byAlias.set(text, member);
   }
 
-  remove(member: Member): void {
+  remove(member: ZoneMember): void {
     for (const call of member.calls) this.release(call, member);
     this.#members.delete(member.id);
     this.#byAddress.delete(addressText(member.signalAddress));
@@ -79,26 +79,26 @@ export class Zone {
     return this.#unitsMax - this.#units + unitsOf(call);
   }
 
-  hold(call: ZoneCall, member: Member, units: number): void {
+  hold(call: ZoneCall, member: ZoneMember, units: number): void {
     this.#units -= unitsOf(call);
-    call.shares.set(member, units);
+    call.allocations.set(member, units);
     this.#units += unitsOf(call);
     member.calls.add(call);
     this.#calls.set(call.id, call);
   }
 
-  release(call: ZoneCall, member: Member): void {
+  release(call: ZoneCall, member: ZoneMember): void {
     this.#units -= unitsOf(call);
-    call.shares.delete(member);
+    call.allocations.delete(member);
     this.#units += unitsOf(call);
     member.calls.delete(call);
-    if (call.shares.size === 0) this.#calls.delete(call.id);
+    if (call.allocations.size === 0) this.#calls.delete(call.id);
   }
 
   /** Removes expired calls and registrations, and returns those registrations. */
-  expire(nowMs: number): Member[] {
+  expire(nowMs: number): ZoneMember[] {
     for (const call of this.#calls.values()) {
-      if (call.expiresMs <= nowMs) for (const member of call.shares.keys()) this.release(call, member);
+      if (call.expiresMs <= nowMs) for (const member of call.allocations.keys()) this.release(call, member);
     }
     const expired = [...this.#members.values()].filter(({ expiresMs }) => expiresMs <= nowMs);
     for (const member of expired) this.remove(member);

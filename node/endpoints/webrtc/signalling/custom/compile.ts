@@ -1,24 +1,24 @@
 // Compiles the steps of custom signaling once per group.
 
 import { z } from 'zod';
-import type { Call } from '../../../../http/call.ts';
-import { type Capture, compileCapture } from '../../../../http/checks.ts';
+import type { CompiledRequest } from '../../../../http/call.ts';
+import { compileCapture, type ResponseCapture } from '../../../../http/checks.ts';
 import { urlEscape } from '../../../../plan/filters.ts';
 import { compileJsonTemplate, compileTemplate, type Template } from '../../../../plan/template.ts';
-import { compileWebsocket, type Matcher } from '../../../../websocket/compile.ts';
-import { type Condition, connectionFields, sessionFields } from '../../../../websocket/options.ts';
-import { streamsOf } from '../../role.ts';
-import type { SignallingGroup } from '../../types.ts';
-import { allSteps, type CustomOptions, uses, type WrittenStep } from './options.ts';
+import { compileWebsocket, type MessageMatcher } from '../../../../websocket/compile.ts';
+import { connectionFields, type MessageCondition, sessionFields } from '../../../../websocket/options.ts';
+import { receiveCountsOf } from '../../role.ts';
+import type { SignalingGroup } from '../../types.ts';
+import { allSteps, type CustomSignalingOptions, type CustomStepOptions, stepUsesVariable } from './options.ts';
 
-export interface Step {
+export interface CustomStep {
   readonly name: string;
-  readonly peer: WrittenStep['peer'];
-  readonly call: Call | null;
+  readonly peer: CustomStepOptions['peer'];
+  readonly call: CompiledRequest | null;
   readonly message: Template | null;
-  readonly until: Matcher | null;
+  readonly until: MessageMatcher | null;
   /** Captures from a WebSocket message. An HTTP call carries its captures itself. */
-  readonly captures: readonly Capture[];
+  readonly captures: readonly ResponseCapture[];
   /** The local description that the step sends, if any. */
   readonly description: 'offer' | 'answer' | undefined;
 }
@@ -26,24 +26,25 @@ export interface Step {
 const SILENT_SOCKET = z.object({ ...connectionFields, ...sessionFields }).parse({ url: 'ws:' });
 
 /** Conditions have the same meaning as in the `websocket` type. */
-const matcherOf = (failWhen: Condition | undefined): Matcher | null => compileWebsocket({ ...SILENT_SOCKET, failWhen }).failWhen;
+const matcherOf = (failWhen: MessageCondition | undefined): MessageMatcher | null =>
+  compileWebsocket({ ...SILENT_SOCKET, failWhen }).failWhen;
 
-function compileStep(written: WrittenStep, usualName: string, group: SignallingGroup): Step {
-  const { name = usualName, url, json, text, until, peer } = written;
-  const description = (['offer', 'answer'] as const).find((type) => uses(written, `sdp.${type}`));
-  const captures = Object.entries(written.captures).map(([captured, where]) => compileCapture(captured, where));
+function compileStep(configured: CustomStepOptions, defaultName: string, group: SignalingGroup): CustomStep {
+  const { name = defaultName, url, json, text, until, peer } = configured;
+  const description = (['offer', 'answer'] as const).find((type) => stepUsesVariable(configured, `sdp.${type}`));
+  const captures = Object.entries(configured.captures).map(([captured, where]) => compileCapture(captured, where));
   if (url === undefined) {
     const message = text !== undefined ? compileTemplate(text) : json !== undefined ? compileJsonTemplate(json) : null;
     return { name, peer, description, captures, message, call: null, until: matcherOf(until) };
   }
-  const headers = { ...(text === `\${sdp.${description}}` && { 'content-type': 'application/sdp' }), ...written.headers };
-  const call = group.compileCall({ ...written, name, url, headers, captures: 'when' in written ? {} : written.captures });
+  const headers = { ...(text === `\${sdp.${description}}` && { 'content-type': 'application/sdp' }), ...configured.headers };
+  const call = group.compileCall({ ...configured, name, url, headers, captures: 'when' in configured ? {} : configured.captures });
   return { name, peer, description, captures, call, message: null, until: null };
 }
 
-export function compileCustom(options: CustomOptions, group: SignallingGroup) {
+export function compileCustomSignaling(options: CustomSignalingOptions, group: SignalingGroup) {
   const { socket, keepAlive } = options;
-  const list = (steps: readonly WrittenStep[], name: string): Step[] =>
+  const list = (steps: readonly CustomStepOptions[], name: string): CustomStep[] =>
     steps.map((step, index) => compileStep(step, `${name} ${index + 1}`, group));
   return {
     socket: socket && {
@@ -54,17 +55,17 @@ export function compileCustom(options: CustomOptions, group: SignallingGroup) {
     steps: list(options.steps, 'step'),
     replies: options.replies.map((reply, index) => ({
       ...compileStep(reply, `reply ${index + 1}`, group),
-      when: matcherOf(reply.when) as Matcher,
+      when: matcherOf(reply.when) as MessageMatcher,
     })),
     trickle: list(options.trickle, 'trickle'),
     restart: list(options.restart, 'restart'),
     goodbye: list(options.goodbye, 'goodbye'),
     keepAlive: keepAlive && { everyMs: keepAlive.every, step: compileStep(keepAlive, 'keep alive', group) },
     failWhen: matcherOf(options.failWhen),
-    receives: streamsOf(group.subscription),
+    receives: receiveCountsOf(group.subscription),
     /** The peer connection whose offers request the streams in `receives`. */
     receiver: allSteps(options).some(([, { peer }]) => peer === 'second') ? 'second' : 'first',
   };
 }
 
-export type Script = ReturnType<typeof compileCustom>;
+export type CustomScript = ReturnType<typeof compileCustomSignaling>;

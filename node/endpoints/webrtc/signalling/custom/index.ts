@@ -1,27 +1,27 @@
 // Signaling `custom`: any protocol, described in the scenario as HTTP calls and WebSocket messages.
 
-import { KINDS, PUBLISHERS_MAX } from '../../role.ts';
-import type { Signalling } from '../../types.ts';
-import { compileCustom } from './compile.ts';
-import { allSteps, type CustomOptions, checkCustom, customShape } from './options.ts';
+import { PUBLISHERS_MAX, TRACK_KINDS } from '../../role.ts';
+import type { SignalingProtocol } from '../../types.ts';
+import { compileCustomSignaling } from './compile.ts';
+import { allSteps, type CustomSignalingOptions, checkCustomSignaling, customSignalingSchema } from './options.ts';
 import { CustomSession } from './session.ts';
 
-export const signalling: Signalling<CustomOptions> = {
+export const signalling: SignalingProtocol<CustomSignalingOptions> = {
   name: 'custom',
-  options: customShape,
+  options: customSignalingSchema,
   urls: (options) => [options.socket?.url, ...allSteps(options).map(([, { url }]) => url)].filter((url) => url !== undefined),
-  abilities: ({ restart, trickle }) => ({
+  capabilities: ({ restart, trickle }) => ({
     title: 'custom signaling without the required steps',
-    sends: KINDS,
+    sends: TRACK_KINDS,
     publishersMax: PUBLISHERS_MAX,
-    usual: { profile: 'camera-360p', publishers: 1 },
+    defaults: { profile: 'camera-360p', publishers: 1 },
     hasData: true,
     hasRestart: restart.length > 0,
     hasTrickle: trickle.length > 0,
   }),
-  check: checkCustom,
+  check: checkCustomSignaling,
   prepare(options, group) {
-    const script = compileCustom(options, group);
+    const script = compileCustomSignaling(options, group);
     return (stage) => new CustomSession(script, stage);
   },
 };

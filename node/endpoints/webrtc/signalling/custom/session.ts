@@ -3,19 +3,19 @@
 // the next message can be matched against them. Replies are sent in order.
 
 import { parseJson } from '../../../../base/json-path.ts';
-import { type Answer, lazyJson } from '../../../../http/checks.ts';
-import type { Values } from '../../../../plan/template.ts';
+import { type CheckedResponse, lazyJson } from '../../../../http/checks.ts';
+import type { TemplateValues } from '../../../../plan/template.ts';
 import type { Peer } from '../../../../webrtc/types.ts';
-import type { Incoming } from '../../../../websocket/incoming.ts';
-import type { Question } from '../../dialogue.ts';
-import { described, Fault, generatorFault, targetFault } from '../../fault.ts';
-import { type Candidate, Trickle } from '../../trickle.ts';
-import type { Session, Stage } from '../../types.ts';
-import type { Script, Step } from './compile.ts';
+import type { IncomingWebSocketMessage } from '../../../../websocket/incoming.ts';
+import type { PendingRequest } from '../../dialogue.ts';
+import { requireDescription, VisitError, visitGeneratorError, visitTargetError } from '../../fault.ts';
+import { TrickleBuffer, type TrickleCandidate } from '../../trickle.ts';
+import type { SignalingHost, SignalingSession } from '../../types.ts';
+import type { CustomScript, CustomStep } from './compile.ts';
 
-interface Side {
+interface PeerState {
   readonly peer: Peer;
-  readonly trickle: Trickle;
+  readonly trickle: TrickleBuffer;
   /** The server's latest offer. */
   offer?: string;
 }
@@ -23,26 +23,26 @@ interface Side {
 /** Number of recent messages kept for a step that has not started waiting yet. */
 const EARLY_MAX = 32;
 
-export class CustomSession implements Session {
+export class CustomSession implements SignalingSession {
   readonly outlivesConnections: boolean;
-  readonly #script: Script;
-  readonly #stage: Stage;
+  readonly #script: CustomScript;
+  readonly #stage: SignalingHost;
   /** The participant's variables and the captured values. */
   readonly #values: Record<string, string>;
-  readonly #sides = new Map<Step['peer'], Side>();
-  readonly #waiting = new Map<Question<void>, Step>();
+  readonly #sides = new Map<CustomStep['peer'], PeerState>();
+  readonly #waiting = new Map<PendingRequest<void>, CustomStep>();
   /** Messages that no step has consumed. Null once the join steps are complete. */
-  #early: Incoming[] | null = [];
+  #early: IncomingWebSocketMessage[] | null = [];
   #connecting: Promise<void> | null = null;
   /** The URL contacted last. */
   #url = '';
   #isLeaving = false;
 
-  constructor(script: Script, stage: Stage) {
+  constructor(script: CustomScript, stage: SignalingHost) {
     this.outlivesConnections = script.socket === undefined;
     this.#script = script;
     this.#stage = stage;
-    this.#values = { ...stage.dialogue.values };
+    this.#values = { ...stage.client.values };
   }
 
   async join(): Promise<void> {
@@ -50,7 +50,7 @@ export class CustomSession implements Session {
     for (const step of steps) await this.#perform(step);
     this.#early = null;
     await this.#connect();
-    if (keepAlive !== undefined) this.#stage.dialogue.every(keepAlive.everyMs, () => this.#perform(keepAlive.step));
+    if (keepAlive !== undefined) this.#stage.client.every(keepAlive.everyMs, () => this.#perform(keepAlive.step));
   }
 
   async restartIce(): Promise<void> {
@@ -63,47 +63,47 @@ export class CustomSession implements Session {
     if (this.#early === null) for (const step of this.#script.goodbye) await this.#perform(step);
   }
 
-  async #perform(step: Step, own: Values = {}): Promise<void> {
-    const { dialogue } = this.#stage;
+  async #perform(step: CustomStep, own: TemplateValues = {}): Promise<void> {
+    const { client } = this.#stage;
     const { call, message, until, description } = step;
-    if (this.#isLeaving && !this.#script.goodbye.includes(step)) throw new Fault(null);
+    if (this.#isLeaving && !this.#script.goodbye.includes(step)) throw new VisitError(null);
     if (call === null) await this.#connect();
     else this.#url = call.url.render(this.#values) ?? call.url.source;
     const sdp = description === undefined ? {} : { [`sdp.${description}`]: await this.#describe(step, own) };
     const values = { ...this.#values, ...own, ...sdp };
-    if (call !== null) this.#keep(step, await dialogue.call(call, values));
-    if (message !== null) dialogue.send(dialogue.render(message, values));
-    if (description !== undefined) this.#side(step).trickle.release();
+    if (call !== null) this.#applyCaptures(step, await client.call(call, values));
+    if (message !== null) client.send(client.render(message, values));
+    if (description !== undefined) this.#peerState(step).trickle.release();
     if (until !== null) await this.#wait(step);
   }
 
-  #describe(step: Step, own: Values): Promise<string> {
-    const side = this.#side(step);
+  #describe(step: CustomStep, own: TemplateValues): Promise<string> {
+    const side = this.#peerState(step);
     side.trickle.hold();
-    if (step.description === 'offer') return described(side.peer.offer({ restartsIce: this.#script.restart.includes(step) }));
+    if (step.description === 'offer') return requireDescription(side.peer.offer({ restartsIce: this.#script.restart.includes(step) }));
     const offer = own['captured.offer'] ?? side.offer;
-    if (offer === undefined) throw generatorFault('cannot-render', `${step.name}: no offer was captured before this answer`);
-    return described(side.peer.answer(offer));
+    if (offer === undefined) throw visitGeneratorError('cannot-render', `${step.name}: no offer was captured before this answer`);
+    return requireDescription(side.peer.answer(offer));
   }
 
-  async #wait(step: Step): Promise<void> {
+  async #wait(step: CustomStep): Promise<void> {
     const early = this.#early ?? [];
     // A message that arrived before a request cannot be its response.
     const index = step.message === null ? early.findIndex((message) => step.until?.(message, this.#values, {})) : -1;
-    if (index >= 0) return void this.#capture(step, early.splice(index, 1)[0] as Incoming);
-    const question = this.#stage.dialogue.ask(step.name);
+    if (index >= 0) return void this.#capture(step, early.splice(index, 1)[0] as IncomingWebSocketMessage);
+    const question = this.#stage.client.expectResponse(step.name);
     this.#waiting.set(question, step);
-    await question.answer;
+    await question.response;
   }
 
   #connect(): Promise<void> | null {
     const { socket } = this.#script;
-    const { dialogue } = this.#stage;
+    const { client } = this.#stage;
     if (socket === undefined || this.#connecting !== null) return this.#connecting;
-    this.#url = dialogue.render(socket.url, this.#values);
-    this.#connecting = dialogue.connect({
+    this.#url = client.render(socket.url, this.#values);
+    this.#connecting = client.connect({
       url: this.#url,
-      headers: socket.headers.flatMap(([name, value]) => [name, dialogue.render(value, this.#values)]),
+      headers: socket.headers.flatMap(([name, value]) => [name, client.render(value, this.#values)]),
       subprotocols: socket.subprotocols,
       onMessage: (data) => this.#receive(data.toString()),
     });
@@ -115,7 +115,7 @@ export class CustomSession implements Session {
     // Protocols such as Socket.IO prefix their JSON with numbers.
     const message = { text, json: lazyJson(text.replace(/^\d+(?=[[{])/, '')) };
     if (!this.#isLeaving && failWhen?.(message, this.#values, {})) {
-      const fault = targetFault('refused', `the server sent ${text}`);
+      const fault = visitTargetError('refused', `the server sent ${text}`);
       for (const question of this.#waiting.keys()) question.reject(fault);
       throw fault;
     }
@@ -129,48 +129,48 @@ export class CustomSession implements Session {
     for (const reply of replies) {
       if (this.#isLeaving || !reply.when(message, this.#values, {})) continue;
       const captured = this.#capture(reply, message);
-      if (reply.call !== null || reply.message !== null) this.#stage.dialogue.queue(() => this.#perform(reply, captured));
+      if (reply.call !== null || reply.message !== null) this.#stage.client.queue(() => this.#perform(reply, captured));
     }
   }
 
-  #capture(step: Step, message: Incoming): Values {
-    const seen: Answer = {
+  #capture(step: CustomStep, message: IncomingWebSocketMessage): TemplateValues {
+    const seen: CheckedResponse = {
       ...message,
       status: 0,
       durationMs: 0,
       headers: () => ({}),
       random: this.#stage.rng.float,
-      fill: (template) => template.render(this.#values),
+      render: (template) => template.render(this.#values),
     };
     const captured: Record<string, string> = {};
-    for (const { name, key, says, take, isOptional } of step.captures) {
-      const value = take(seen);
+    for (const { name, key, description, extract, isOptional } of step.captures) {
+      const value = extract(seen);
       if (value !== undefined) captured[key] = value;
-      else if (!isOptional) throw targetFault(`capture-failed:${name}`, `${step.name}: nothing at ${says} in ${message.text}`);
+      else if (!isOptional) throw visitTargetError(`capture-failed:${name}`, `${step.name}: nothing at ${description} in ${message.text}`);
     }
-    this.#keep(step, captured);
+    this.#applyCaptures(step, captured);
     return captured;
   }
 
-  #keep(step: Step, captured: Values): void {
+  #applyCaptures(step: CustomStep, captured: TemplateValues): void {
     const { turns, name } = this.#stage;
     const { 'captured.offer': offer, 'captured.answer': answer, 'captured.candidate': candidate } = captured;
     Object.assign(this.#values, captured);
-    if (offer !== undefined) this.#side(step).offer = offer;
-    if (answer !== undefined) this.#side(step).peer.takeAnswer(answer);
-    if (candidate !== undefined) this.#side(step).peer.addCandidate(candidate === '' ? null : candidate);
+    if (offer !== undefined) this.#peerState(step).offer = offer;
+    if (answer !== undefined) this.#peerState(step).peer.applyAnswer(answer);
+    if (candidate !== undefined) this.#peerState(step).peer.addCandidate(candidate === '' ? null : candidate);
     if (turns === null) return;
     const talkers = parseJson(captured['captured.talkers'] ?? 'null');
     if (Array.isArray(talkers)) turns.talkers = () => talkers.filter((each) => typeof each === 'string');
-    if (captured['captured.speaker'] === name) turns.named();
+    if (captured['captured.speaker'] === name) turns.onActiveSpeaker();
   }
 
-  #side({ peer: which }: Step): Side {
+  #peerState({ peer: which }: CustomStep): PeerState {
     const known = this.#sides.get(which);
     if (known !== undefined) return known;
     const { receives, receiver } = this.#script;
     const steps = this.#script.trickle.filter(({ peer }) => peer === which);
-    const trickle = new Trickle((candidates) => this.#stage.dialogue.queue(() => this.#trickle(steps, candidates)));
+    const trickle = new TrickleBuffer((candidates) => this.#stage.client.queue(() => this.#trickle(steps, candidates)));
     const peer = this.#stage.openPeer({
       isSending: which === 'first',
       isLate: which === 'second',
@@ -183,7 +183,7 @@ export class CustomSession implements Session {
     return side;
   }
 
-  async #trickle(steps: readonly Step[], candidates: readonly Candidate[]): Promise<void> {
+  async #trickle(steps: readonly CustomStep[], candidates: readonly TrickleCandidate[]): Promise<void> {
     for (const { line, mid } of candidates) {
       if (line !== null) for (const step of steps) await this.#perform(step, { candidate: line, 'candidate.mid': mid });
     }

@@ -2,50 +2,50 @@
 // hang-ups use the core API.
 
 import type { Peer } from '../../../../webrtc/types.ts';
-import { described, targetFault } from '../../fault.ts';
-import { Trickle } from '../../trickle.ts';
-import type { PeerWish, SignallingGroup, Stage } from '../../types.ts';
-import type { Gateway, Terms } from './gateway.ts';
-import { descriptionIn, type Message, type PluginData } from './messages.ts';
+import { requireDescription, visitTargetError } from '../../fault.ts';
+import { TrickleBuffer } from '../../trickle.ts';
+import type { OpenPeerOptions, SignalingGroup, SignalingHost } from '../../types.ts';
+import type { JanusGateway, JanusRequestOptions } from './gateway.ts';
+import { type JanusMessage, type JanusPluginData, jsepDescriptionOf } from './messages.ts';
 
 /** Inputs of a plugin client. */
-export interface PluginInit {
-  readonly stage: Stage;
-  readonly group: SignallingGroup;
-  readonly gateway: Gateway;
+export interface JanusPluginInit {
+  readonly stage: SignalingHost;
+  readonly group: SignalingGroup;
+  readonly gateway: JanusGateway;
   readonly plugin: string;
   readonly room: string | number | undefined;
   readonly pin: string | undefined;
 }
 
 /** Joins, and resolves to a function that restarts ICE. */
-export type Plugin = (init: PluginInit) => Promise<() => Promise<unknown>>;
+export type JanusPlugin = (init: JanusPluginInit) => Promise<() => Promise<unknown>>;
 
-type Wish = Pick<PeerWish, 'isSending' | 'isLate' | 'receives'>;
-type Listener = (data: PluginData, message: Message) => void;
+type HandleOptions = Pick<OpenPeerOptions, 'isSending' | 'isLate' | 'receives'>;
+type Listener = (data: JanusPluginData, message: JanusMessage) => void;
 
-export class Handle {
-  readonly #init: PluginInit;
-  readonly #wish: Wish;
-  readonly #trickle: Trickle;
+export class JanusHandle {
+  readonly #init: JanusPluginInit;
+  readonly #options: HandleOptions;
+  readonly #trickle: TrickleBuffer;
   #id: number | undefined;
   #peer: Peer | null = null;
 
-  constructor(init: PluginInit, wish: Wish) {
+  constructor(init: JanusPluginInit, options: HandleOptions) {
     this.#init = init;
-    this.#wish = wish;
-    this.#trickle = new Trickle((found) => {
+    this.#options = options;
+    this.#trickle = new TrickleBuffer((found) => {
       const candidates = found.map(({ line, mid }) =>
         line === null ? { completed: true } : { candidate: line, sdpMid: mid, sdpMLineIndex: 0 },
       );
-      init.gateway.tell({ janus: 'trickle', handle_id: this.#id, candidates });
+      init.gateway.send({ janus: 'trickle', handle_id: this.#id, candidates });
     });
   }
 
   /** The peer connection, opened on first use. */
   get peer(): Peer {
     const { stage, gateway, group } = this.#init;
-    this.#peer ??= stage.openPeer({ ...this.#wish, url: gateway.url, onCandidate: group.isTrickling ? this.#trickle.add : undefined });
+    this.#peer ??= stage.openPeer({ ...this.#options, url: gateway.url, onCandidate: group.isTrickling ? this.#trickle.add : undefined });
     return this.#peer;
   }
 
@@ -53,28 +53,33 @@ export class Handle {
     const { gateway, plugin } = this.#init;
     this.#id = await gateway.attach(plugin, (message) => {
       const { janus, reason = janus, candidate, plugindata } = message;
-      if (janus === 'hangup' || janus === 'detached') throw targetFault('hung-up', `Janus hung up: ${reason}`);
+      if (janus === 'hangup' || janus === 'detached') throw visitTargetError('hung-up', `Janus hung up: ${reason}`);
       if (janus === 'trickle') this.peer.addCandidate(candidate?.candidate ?? null);
       if (plugindata !== undefined) listener?.(plugindata.data, message);
     });
   }
 
-  request(name: string, body: object, terms?: Terms): Promise<Message> {
-    return this.#init.gateway.request(name, { janus: 'message', handle_id: this.#id, body }, terms);
+  request(name: string, body: object, options?: JanusRequestOptions): Promise<JanusMessage> {
+    return this.#init.gateway.request(name, { janus: 'message', handle_id: this.#id, body }, options);
   }
 
   async offer(name: string, body: object, restartsIce = false): Promise<void> {
     this.#trickle.hold();
-    const reply = await this.#describe(name, body, 'offer', await described(this.peer.offer({ restartsIce })));
-    this.peer.takeAnswer(descriptionIn(reply, 'answer'));
+    const reply = await this.#describe(name, body, 'offer', await requireDescription(this.peer.offer({ restartsIce })));
+    this.peer.applyAnswer(jsepDescriptionOf(reply, 'answer'));
   }
 
-  async answer(offering: Message): Promise<void> {
+  async answer(offering: JanusMessage): Promise<void> {
     this.#trickle.hold();
-    await this.#describe('start', { request: 'start' }, 'answer', await described(this.peer.answer(descriptionIn(offering, 'offer'))));
+    await this.#describe(
+      'start',
+      { request: 'start' },
+      'answer',
+      await requireDescription(this.peer.answer(jsepDescriptionOf(offering, 'offer'))),
+    );
   }
 
-  #describe(name: string, body: object, type: string, sdp: string): Promise<Message> {
+  #describe(name: string, body: object, type: string, sdp: string): Promise<JanusMessage> {
     const { gateway, group } = this.#init;
     // Without rid_order, Janus assumes that the first layer is the largest.
     const jsep = { type, sdp, trickle: group.isTrickling, rid_order: 'lmh' };

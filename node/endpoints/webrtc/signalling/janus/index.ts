@@ -2,9 +2,9 @@
 
 import { urlEscape } from '../../../../plan/filters.ts';
 import { compileTemplate, type Template } from '../../../../plan/template.ts';
-import type { Begin, Signalling, SignallingGroup } from '../../types.ts';
-import { Gateway } from './gateway.ts';
-import { type JanusOptions, janusShape, PLUGIN_ABILITIES } from './options.ts';
+import type { SignalingGroup, SignalingProtocol, SignalingSessionFactory } from '../../types.ts';
+import { JanusGateway } from './gateway.ts';
+import { type JanusOptions, janusSchema, PLUGIN_CAPABILITIES } from './options.ts';
 import { audiobridge, echotest, streaming } from './plugins.ts';
 import { videoroom } from './videoroom.ts';
 
@@ -13,7 +13,7 @@ const plugins = { echotest, videoroom, audiobridge, streaming };
 const maybeTemplate = (written: string | number | undefined): Template | undefined =>
   written === undefined ? undefined : compileTemplate(String(written));
 
-function prepare(options: JanusOptions, group: SignallingGroup): Begin {
+function prepare(options: JanusOptions, group: SignalingGroup): SignalingSessionFactory {
   const { plugin, stringIds } = options;
   const url = compileTemplate(options.url, urlEscape);
   const room = maybeTemplate(options.room);
@@ -22,13 +22,13 @@ function prepare(options: JanusOptions, group: SignallingGroup): Begin {
   const apiSecret = maybeTemplate(options.apiSecret);
   const idOf = (text: string | undefined): string | number | undefined => (!stringIds && /^\d+$/.test(text ?? '') ? Number(text) : text);
   return (stage) => {
-    const { dialogue } = stage;
-    const render = (template: Template | undefined): string | undefined => template && dialogue.render(template);
-    const gateway = new Gateway(dialogue);
+    const { client } = stage;
+    const render = (template: Template | undefined): string | undefined => template && client.render(template);
+    const gateway = new JanusGateway(client);
     let restartIce: (() => Promise<unknown>) | undefined;
     return {
       async join() {
-        await gateway.open(dialogue.render(url), { token: render(token), apisecret: render(apiSecret) });
+        await gateway.open(client.render(url), { token: render(token), apisecret: render(apiSecret) });
         restartIce = await plugins[plugin]({ stage, group, gateway, plugin, room: idOf(render(room)), pin: render(pin) });
       },
       restartIce: async () => void (await restartIce?.()),
@@ -37,10 +37,10 @@ function prepare(options: JanusOptions, group: SignallingGroup): Begin {
   };
 }
 
-export const signalling: Signalling<JanusOptions> = {
+export const signalling: SignalingProtocol<JanusOptions> = {
   name: 'janus',
-  options: janusShape,
+  options: janusSchema,
   urls: ({ url }) => [url],
-  abilities: ({ plugin }) => ({ ...PLUGIN_ABILITIES[plugin], title: `Janus's ${plugin}`, hasRestart: true, hasTrickle: true }),
+  capabilities: ({ plugin }) => ({ ...PLUGIN_CAPABILITIES[plugin], title: `Janus's ${plugin}`, hasRestart: true, hasTrickle: true }),
   prepare,
 };

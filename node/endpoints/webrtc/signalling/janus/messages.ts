@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { parseJson } from '../../../../base/json-path.ts';
-import { targetFault } from '../../fault.ts';
+import { visitTargetError } from '../../fault.ts';
 
 const id = z.union([z.number(), z.string()]);
 const text = z.string().optional();
@@ -38,17 +38,17 @@ const message = z.object({
   plugindata: z.object({ data: pluginData }).optional(),
 });
 
-export type Message = z.output<typeof message>;
-export type PluginData = z.output<typeof pluginData>;
-export type Member = z.output<typeof member>;
+export type JanusMessage = z.output<typeof message>;
+export type JanusPluginData = z.output<typeof pluginData>;
+export type JanusMember = z.output<typeof member>;
 
-export function readMessage(data: Buffer): Message {
+export function parseJanusMessage(data: Buffer): JanusMessage {
   const read = message.safeParse(parseJson(data.toString()));
-  if (!read.success) throw targetFault('garbage', `invalid Janus message: ${data}`);
+  if (!read.success) throw visitTargetError('garbage', `invalid Janus message: ${data}`);
   return read.data;
 }
 
-export function descriptionIn({ jsep }: Message, type: 'offer' | 'answer'): string {
-  if (jsep?.type !== type) throw targetFault('garbage', `Janus accepted the request but sent no ${type}`);
+export function jsepDescriptionOf({ jsep }: JanusMessage, type: 'offer' | 'answer'): string {
+  if (jsep?.type !== type) throw visitTargetError('garbage', `Janus accepted the request but sent no ${type}`);
   return jsep.sdp;
 }

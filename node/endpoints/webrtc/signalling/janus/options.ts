@@ -1,13 +1,13 @@
 // Schema of `janus:`, and the capabilities of each plugin.
 
 import { z } from 'zod';
-import { KINDS, PUBLISHERS_MAX } from '../../role.ts';
-import { socketUrlShape } from '../../shapes.ts';
-import type { Abilities } from '../../types.ts';
+import { PUBLISHERS_MAX, TRACK_KINDS } from '../../role.ts';
+import { socketUrlSchema } from '../../shapes.ts';
+import type { SignalingCapabilities } from '../../types.ts';
 
-export const janusShape = z
+export const janusSchema = z
   .strictObject({
-    url: socketUrlShape,
+    url: socketUrlSchema,
     plugin: z.enum(['echotest', 'videoroom', 'audiobridge', 'streaming']),
     room: z
       .union([z.int().min(1), z.string().min(1)])
@@ -23,24 +23,24 @@ export const janusShape = z
   })
   .describe('Janus, over its WebSocket API.');
 
-export type JanusOptions = z.output<typeof janusShape>;
+export type JanusOptions = z.output<typeof janusSchema>;
 
-export const PLUGIN_ABILITIES: Readonly<Record<JanusOptions['plugin'], Omit<Abilities, 'title'>>> = {
+export const PLUGIN_CAPABILITIES: Readonly<Record<JanusOptions['plugin'], Omit<SignalingCapabilities, 'title'>>> = {
   echotest: {
-    sends: KINDS,
+    sends: TRACK_KINDS,
     publishersMax: 1,
-    usual: { profile: 'camera-360p', publishers: 1 },
+    defaults: { profile: 'camera-360p', publishers: 1 },
     needsSending: true,
     hasData: true,
     hasLayers: true,
   },
   videoroom: {
-    sends: KINDS,
+    sends: TRACK_KINDS,
     publishersMax: PUBLISHERS_MAX,
-    usual: { profile: 'camera-360p', publishers: 4 },
+    defaults: { profile: 'camera-360p', publishers: 4 },
     hasData: true,
     hasLayers: true,
   },
-  audiobridge: { sends: ['audio'], publishersMax: 1, usual: { profile: 'audio', publishers: 1 }, needsSending: true },
-  streaming: { sends: [], publishersMax: 1, usual: { profile: 'viewer', publishers: 1 }, hasLayers: true },
+  audiobridge: { sends: ['audio'], publishersMax: 1, defaults: { profile: 'audio', publishers: 1 }, needsSending: true },
+  streaming: { sends: [], publishersMax: 1, defaults: { profile: 'viewer', publishers: 1 }, hasLayers: true },
 };

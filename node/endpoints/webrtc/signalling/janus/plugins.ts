@@ -1,15 +1,15 @@
 // Clients for the Janus plugins that use a single peer connection. EchoTest returns the media it receives, AudioBridge
 // sends a room's mix, and Streaming sends a mountpoint.
 
-import { targetFault } from '../../fault.ts';
-import { kindsOf, streamsOf } from '../../role.ts';
-import { Roster } from '../../roster.ts';
-import { Handle, type Plugin } from './handle.ts';
+import { visitTargetError } from '../../fault.ts';
+import { publishedKindsOf, receiveCountsOf } from '../../role.ts';
+import { RoomRoster } from '../../roster.ts';
+import { JanusHandle, type JanusPlugin } from './handle.ts';
 
-export const echotest: Plugin = async (init) => {
+export const echotest: JanusPlugin = async (init) => {
   const { sends, subscription } = init.group;
-  const receives = streamsOf({ ...subscription, kinds: kindsOf(sends).filter((kind) => subscription.kinds.includes(kind)) });
-  const handle = new Handle(init, { isSending: true, receives });
+  const receives = receiveCountsOf({ ...subscription, kinds: publishedKindsOf(sends).filter((kind) => subscription.kinds.includes(kind)) });
+  const handle = new JanusHandle(init, { isSending: true, receives });
   const body = { audio: true, video: true, videocodec: sends.video?.codecs[0]?.toLowerCase() };
   await handle.attach();
   await handle.offer('publish', body);
@@ -18,16 +18,16 @@ export const echotest: Plugin = async (init) => {
   return () => handle.offer('restart ICE', body, true);
 };
 
-export const audiobridge: Plugin = async (init) => {
+export const audiobridge: JanusPlugin = async (init) => {
   const { stage, group, room, pin } = init;
-  const { audio } = streamsOf(group.subscription);
-  const handle = new Handle(init, { isSending: true, receives: { audio, video: 0 } });
-  const names = new Roster<string>();
+  const { audio } = receiveCountsOf(group.subscription);
+  const handle = new JanusHandle(init, { isSending: true, receives: { audio, video: 0 } });
+  const names = new RoomRoster<string>();
   if (stage.turns !== null) stage.turns.talkers = () => names.members;
   let ownId: string | number | undefined;
   await handle.attach(({ audiobridge: event, id, participants = [], kicked, leaving = kicked }) => {
-    if (event === 'destroyed') throw targetFault('hung-up', 'the room was destroyed');
-    if (event === 'talking' && id === ownId) stage.turns?.named();
+    if (event === 'destroyed') throw visitTargetError('hung-up', 'the room was destroyed');
+    if (event === 'talking' && id === ownId) stage.turns?.onActiveSpeaker();
     for (const each of participants) names.set(String(each.id), each.display ?? '');
     if (leaving !== undefined) names.delete(String(leaving));
   });
@@ -37,9 +37,9 @@ export const audiobridge: Plugin = async (init) => {
   return () => handle.offer('restart ICE', { request: 'configure' }, true);
 };
 
-export const streaming: Plugin = async (init) => {
+export const streaming: JanusPlugin = async (init) => {
   const { kinds, layer } = init.group.subscription;
-  const handle = new Handle(init, { isSending: false });
+  const handle = new JanusHandle(init, { isSending: false });
   const watch = {
     request: 'watch',
     id: init.room,

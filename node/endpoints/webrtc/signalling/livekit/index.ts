@@ -3,17 +3,17 @@
 import { z } from 'zod';
 import { urlEscape } from '../../../../plan/filters.ts';
 import { compileTemplate } from '../../../../plan/template.ts';
-import { KINDS, PUBLISHERS_MAX } from '../../role.ts';
-import { socketUrlShape } from '../../shapes.ts';
-import type { Begin, Signalling, SignallingGroup, Stage } from '../../types.ts';
+import { PUBLISHERS_MAX, TRACK_KINDS } from '../../role.ts';
+import { socketUrlSchema } from '../../shapes.ts';
+import type { SignalingGroup, SignalingHost, SignalingProtocol, SignalingSessionFactory } from '../../types.ts';
 import { LivekitSession } from './session.ts';
 import { accessToken } from './token.ts';
 
 const text = z.string().min(1).optional();
 
-const livekitShape = z
+const livekitSchema = z
   .strictObject({
-    url: socketUrlShape,
+    url: socketUrlSchema,
     token: text.describe('Access token, one per participant, e.g. ${captured.token}.'),
     apiKey: text,
     apiSecret: text,
@@ -31,30 +31,30 @@ const livekitShape = z
   })
   .describe('A LiveKit room.');
 
-type LivekitOptions = z.output<typeof livekitShape>;
+type LivekitOptions = z.output<typeof livekitSchema>;
 
-function compileToken(options: LivekitOptions, { subscription, data, wallNowMs }: SignallingGroup): (stage: Stage) => string {
+function compileToken(options: LivekitOptions, { subscription, data, wallNowMs }: SignalingGroup): (stage: SignalingHost) => string {
   const token = compileTemplate(options.token ?? '');
-  if (options.token !== undefined) return ({ dialogue }) => dialogue.render(token);
+  if (options.token !== undefined) return ({ client }) => client.render(token);
   const key = compileTemplate(options.apiKey ?? '');
   const secret = compileTemplate(options.apiSecret ?? '');
   const room = compileTemplate(options.room ?? '');
   const identity = options.identity === undefined ? null : compileTemplate(options.identity);
   const canSubscribe = subscription.publishers > 0 || data !== 'none';
-  return ({ dialogue, name }) =>
+  return ({ client, name }) =>
     accessToken(
       {
-        apiKey: dialogue.render(key),
-        apiSecret: dialogue.render(secret),
-        room: dialogue.render(room),
-        identity: identity === null ? name : dialogue.render(identity),
+        apiKey: client.render(key),
+        apiSecret: client.render(secret),
+        room: client.render(room),
+        identity: identity === null ? name : client.render(identity),
         canSubscribe,
       },
       wallNowMs(),
     );
 }
 
-async function prepare(options: LivekitOptions, group: SignallingGroup): Promise<Begin> {
+async function prepare(options: LivekitOptions, group: SignalingGroup): Promise<SignalingSessionFactory> {
   const shared = {
     ...group,
     protocol: await import('./protocol.ts'),
@@ -64,20 +64,20 @@ async function prepare(options: LivekitOptions, group: SignallingGroup): Promise
   return (stage) => new LivekitSession(shared, stage);
 }
 
-export const signalling: Signalling<LivekitOptions> = {
+export const signalling: SignalingProtocol<LivekitOptions> = {
   name: 'livekit',
-  options: livekitShape,
+  options: livekitSchema,
   urls: ({ url }) => [url],
-  abilities: () => ({
+  capabilities: () => ({
     title: 'livekit',
-    sends: KINDS,
+    sends: TRACK_KINDS,
     publishersMax: PUBLISHERS_MAX,
-    usual: { profile: 'camera-720p-simulcast', publishers: 4 },
+    defaults: { profile: 'camera-720p-simulcast', publishers: 4 },
     hasData: true,
     needsChannels: true,
     hasLayers: true,
     hasTrickle: true,
-    namesRelays: true,
+    advertisesRelays: true,
   }),
   prepare,
 };

@@ -1,31 +1,35 @@
 // Pure helpers for LiveKit messages: track announcements, user data packets, and the mapping of m-lines to participants.
 
 import type { SignalRequest, SignalResponse } from '@livekit/protocol';
-import type { Profile } from '../../../../webrtc/types.ts';
-import { targetFault } from '../../fault.ts';
-import { valuesOf } from '../../http-fields.ts';
-import type { Envelope } from '../../messages.ts';
+import type { PublishProfile } from '../../../../webrtc/types.ts';
+import { visitTargetError } from '../../fault.ts';
+import { sdpAttributeValues } from '../../http-fields.ts';
+import type { DataEnvelope } from '../../messages.ts';
 import type * as definitions from './protocol.ts';
 
-export type Protocol = typeof definitions;
-export type Request = NonNullable<NonNullable<ConstructorParameters<typeof SignalRequest>[0]>['message']>;
-export type Response = SignalResponse['message'];
+export type LivekitProtocol = typeof definitions;
+export type LivekitRequest = NonNullable<NonNullable<ConstructorParameters<typeof SignalRequest>[0]>['message']>;
+export type LivekitResponse = SignalResponse['message'];
 
-export function readResponse({ SignalResponse }: Protocol, data: Buffer): Response {
+export function parseLivekitResponse({ SignalResponse }: LivekitProtocol, data: Buffer): LivekitResponse {
   try {
     return SignalResponse.fromBinary(data).message;
   } catch (error) {
-    throw targetFault('garbage', `invalid LiveKit message: ${(error as Error).message}`);
+    throw visitTargetError('garbage', `invalid LiveKit message: ${(error as Error).message}`);
   }
 }
 
 /** Builds the addTrack requests. The server matches them to the tracks in `offer` by ID. Quality 0 is the smallest layer. */
-export function announcementsOf({ TrackType, TrackSource }: Protocol, { audio, video }: Profile, offer: string): Request[] {
+export function addTrackRequestsOf(
+  { TrackType, TrackSource }: LivekitProtocol,
+  { audio, video }: PublishProfile,
+  offer: string,
+): LivekitRequest[] {
   const idOf = (kind: string): string =>
-    valuesOf(offer, 'msid')
+    sdpAttributeValues(offer, 'msid')
       .find((ids) => ids.endsWith(`-${kind}`))
       ?.split(' ')[1] ?? kind;
-  const requests: Request[] = [];
+  const requests: LivekitRequest[] = [];
   if (audio !== null) {
     const value = {
       cid: idOf('audio'),
@@ -58,12 +62,12 @@ export function announcementsOf({ TrackType, TrackSource }: Protocol, { audio, v
 /** Maps each m-line to its participant and track. Stream IDs have the form PARTICIPANT|TRACK. */
 export const participantsIn = (offer: string): { mid: string; sid: string; trackSid: string | undefined }[] =>
   offer.split(/^m=/m).flatMap((section) => {
-    const [mid] = valuesOf(section, 'mid');
+    const [mid] = sdpAttributeValues(section, 'mid');
     const [, sid, trackSid] = /msid:(\w+)(?:\|(\w+))?/.exec(section) ?? [];
     return mid === undefined || sid === undefined ? [] : [{ mid, sid, trackSid }];
   });
 
-export const envelopeOf = ({ DataPacket }: Protocol): Envelope => ({
+export const livekitEnvelopeOf = ({ DataPacket }: LivekitProtocol): DataEnvelope => ({
   wrap: (text) => new DataPacket({ value: { case: 'user', value: { payload: Buffer.from(text) } } }).toBinary(),
   unwrap(message) {
     try {

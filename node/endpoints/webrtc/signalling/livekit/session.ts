@@ -11,40 +11,48 @@ import type {
   TrackInfo,
   TrickleRequest,
 } from '@livekit/protocol';
-import { lookUp, parseJson } from '../../../../base/json-path.ts';
+import { getAtJsonPath, parseJson } from '../../../../base/json-path.ts';
 import type { Template } from '../../../../plan/template.ts';
 import type { IceServer } from '../../../../webrtc/link/types.ts';
 import type { Peer } from '../../../../webrtc/types.ts';
-import type { Question } from '../../dialogue.ts';
-import { described, Fault, generatorFault, targetFault } from '../../fault.ts';
-import { kindsOf } from '../../role.ts';
-import { Roster } from '../../roster.ts';
-import { Trickle } from '../../trickle.ts';
-import type { Session, SignallingGroup, Stage } from '../../types.ts';
-import { announcementsOf, envelopeOf, type Protocol, participantsIn, type Request, type Response, readResponse } from './messages.ts';
+import type { PendingRequest } from '../../dialogue.ts';
+import { requireDescription, VisitError, visitGeneratorError, visitTargetError } from '../../fault.ts';
+import { publishedKindsOf } from '../../role.ts';
+import { RoomRoster } from '../../roster.ts';
+import { TrickleBuffer } from '../../trickle.ts';
+import type { SignalingGroup, SignalingHost, SignalingSession } from '../../types.ts';
+import {
+  addTrackRequestsOf,
+  type LivekitProtocol,
+  type LivekitRequest,
+  type LivekitResponse,
+  livekitEnvelopeOf,
+  parseLivekitResponse,
+  participantsIn,
+} from './messages.ts';
 
-interface Shared extends SignallingGroup {
-  readonly protocol: Protocol;
+interface LivekitGroup extends SignalingGroup {
+  readonly protocol: LivekitProtocol;
   readonly url: Template;
-  readonly tokenOf: (stage: Stage) => string;
+  readonly tokenOf: (stage: SignalingHost) => string;
 }
 
-interface Side {
+interface PeerState {
   readonly peer: Peer;
-  readonly trickle: Trickle;
+  readonly trickle: TrickleBuffer;
 }
 
 /** Later versions require following the server to other regions and rooms, which this client does not do. */
 const PROTOCOL_VERSION = 12;
 const CHANNELS = ['_reliable', '_lossy'];
 
-export class LivekitSession implements Session {
-  readonly #shared: Shared;
-  readonly #stage: Stage;
-  readonly #publishers = new Roster<Pick<ParticipantInfo, 'identity' | 'tracks'>>();
-  readonly #sides = new Map<SignalTarget, Side>();
+export class LivekitSession implements SignalingSession {
+  readonly #shared: LivekitGroup;
+  readonly #stage: SignalingHost;
+  readonly #publishers = new RoomRoster<Pick<ParticipantInfo, 'identity' | 'tracks'>>();
+  readonly #peerStates = new Map<SignalTarget, PeerState>();
   /** Pending requests, keyed by the expected response type. */
-  readonly #asked = new Map<Response['case'], Question<void>>();
+  readonly #pending = new Map<LivekitResponse['case'], PendingRequest<void>>();
   /** IDs of the subscribed tracks. */
   #subscribed = new Set<string>();
   /** Subscribed tracks that no offer has included yet. */
@@ -52,34 +60,34 @@ export class LivekitSession implements Session {
   /** The m-lines of the server's latest offer. */
   #lines: ReturnType<typeof participantsIn> = [];
   #iceServers: IceServer[] = [];
-  #own: ParticipantInfo | undefined;
+  #localParticipant: ParticipantInfo | undefined;
   #url = '';
   #isLeaving = false;
 
-  constructor(shared: Shared, stage: Stage) {
+  constructor(shared: LivekitGroup, stage: SignalingHost) {
     this.#shared = shared;
     this.#stage = stage;
   }
 
   async join(): Promise<void> {
     const { protocol, tokenOf, sends, data } = this.#shared;
-    const { dialogue } = this.#stage;
-    this.#url = dialogue.render(this.#shared.url);
+    const { client } = this.#stage;
+    this.#url = client.render(this.#shared.url);
     const url = URL.parse(this.#url);
-    if (url === null) throw generatorFault('cannot-render', `not a URL: ${this.#url}`);
+    if (url === null) throw visitGeneratorError('cannot-render', `not a URL: ${this.#url}`);
     url.pathname = url.pathname.replace(/(\/rtc)?\/?$/, '/rtc');
     url.searchParams.set('protocol', String(PROTOCOL_VERSION));
     url.searchParams.set('auto_subscribe', '0');
     const headers = ['authorization', `Bearer ${tokenOf(this.#stage)}`];
     await Promise.all([
-      dialogue.connect({ url: url.href, headers, onMessage: (bytes) => this.#receive(readResponse(protocol, bytes)) }),
-      this.#ask('join', 'join'),
+      client.connect({ url: url.href, headers, onMessage: (bytes) => this.#receive(parseLivekitResponse(protocol, bytes)) }),
+      this.#request('join', 'join'),
     ]);
-    if (kindsOf(sends).length === 0 && data !== 'sends') return;
-    const { peer, trickle } = this.#side(protocol.SignalTarget.PUBLISHER);
-    const sdp = await described(peer.offer());
-    for (const request of announcementsOf(protocol, sends, sdp)) await this.#ask('add track', 'trackPublished', request);
-    await this.#ask('publish', 'answer', { case: 'offer', value: { type: 'offer', sdp, id: 1 } });
+    if (publishedKindsOf(sends).length === 0 && data !== 'sends') return;
+    const { peer, trickle } = this.#peerState(protocol.SignalTarget.PUBLISHER);
+    const sdp = await requireDescription(peer.offer());
+    for (const request of addTrackRequestsOf(protocol, sends, sdp)) await this.#request('add track', 'trackPublished', request);
+    await this.#request('publish', 'answer', { case: 'offer', value: { type: 'offer', sdp, id: 1 } });
     trickle.release();
   }
 
@@ -88,58 +96,59 @@ export class LivekitSession implements Session {
     this.#isLeaving = true;
   }
 
-  #send(message: Request): void {
-    if (!this.#isLeaving) this.#stage.dialogue.send(Buffer.from(new this.#shared.protocol.SignalRequest({ message }).toBinary()));
+  #send(message: LivekitRequest): void {
+    if (!this.#isLeaving) this.#stage.client.send(Buffer.from(new this.#shared.protocol.SignalRequest({ message }).toBinary()));
   }
 
-  #ask(name: string, answer: Response['case'], request?: Request): Promise<void> {
-    if (this.#isLeaving) throw new Fault(null);
-    const question = this.#stage.dialogue.ask(name);
-    this.#asked.set(answer, question);
+  #request(name: string, answer: LivekitResponse['case'], request?: LivekitRequest): Promise<void> {
+    if (this.#isLeaving) throw new VisitError(null);
+    const question = this.#stage.client.expectResponse(name);
+    this.#pending.set(answer, question);
     if (request !== undefined) this.#send(request);
-    return question.answer;
+    return question.response;
   }
 
-  #receive(message: Response): void {
+  #receive(message: LivekitResponse): void {
     const { SignalTarget, DisconnectReason, RequestResponse_Reason: Reason } = this.#shared.protocol;
-    this.#asked.get(message.case)?.resolve();
+    this.#pending.get(message.case)?.resolve();
     if (this.#isLeaving) return;
     switch (message.case) {
       case 'join':
-        return this.#enter(message.value);
+        return this.#onJoin(message.value);
       case 'update':
         return this.#update(message.value.participants);
       case 'offer':
-        return this.#stage.dialogue.queue(() => this.#answer(message.value));
+        return this.#stage.client.queue(() => this.#answer(message.value));
       case 'answer':
-        return this.#sides.get(SignalTarget.PUBLISHER)?.peer.takeAnswer(message.value.sdp);
+        return this.#peerStates.get(SignalTarget.PUBLISHER)?.peer.applyAnswer(message.value.sdp);
       case 'trickle':
         return this.#addCandidate(message.value);
       case 'subscribedQualityUpdate':
         return this.#pauseLayers(message.value);
       case 'speakersChanged':
-        if (message.value.speakers.some(({ sid, active }) => active && sid === this.#own?.sid)) this.#stage.turns?.named();
+        if (message.value.speakers.some(({ sid, active }) => active && sid === this.#localParticipant?.sid))
+          this.#stage.turns?.onActiveSpeaker();
         return;
       case 'requestResponse':
         if (message.value.request.case !== 'addTrack' || [Reason.OK, Reason.QUEUED].includes(message.value.reason)) return;
-        return this.#asked
+        return this.#pending
           .get('trackPublished')
-          ?.reject(targetFault('refused', `add track: ${Reason[message.value.reason]} ${message.value.message}`));
+          ?.reject(visitTargetError('refused', `add track: ${Reason[message.value.reason]} ${message.value.message}`));
       case 'leave':
-        throw targetFault('hung-up', `LiveKit disconnected the participant: ${DisconnectReason[message.value.reason]}`);
+        throw visitTargetError('hung-up', `LiveKit disconnected the participant: ${DisconnectReason[message.value.reason]}`);
     }
   }
 
-  #enter({ participant, otherParticipants, iceServers, pingInterval }: JoinResponse): void {
-    if (participant === undefined || this.#own !== undefined)
-      throw targetFault('garbage', 'the join response has no participant, or is a duplicate');
-    const { dialogue, turns } = this.#stage;
+  #onJoin({ participant, otherParticipants, iceServers, pingInterval }: JoinResponse): void {
+    if (participant === undefined || this.#localParticipant !== undefined)
+      throw visitTargetError('garbage', 'the join response has no participant, or is a duplicate');
+    const { client, turns } = this.#stage;
     const { protocol, wallNowMs } = this.#shared;
-    this.#own = participant;
+    this.#localParticipant = participant;
     this.#iceServers = iceServers.flatMap(({ urls, username, credential }) => urls.map((url) => ({ url, username, credential })));
     if (pingInterval > 0)
-      dialogue.every(pingInterval * 1000, () =>
-        this.#ask('keep alive', 'pongResp', { case: 'pingReq', value: { timestamp: BigInt(wallNowMs()) } }),
+      client.every(pingInterval * 1000, () =>
+        this.#request('keep alive', 'pongResp', { case: 'pingReq', value: { timestamp: BigInt(wallNowMs()) } }),
       );
     if (turns !== null) {
       const isAudio = ({ type }: TrackInfo): boolean => type === protocol.TrackType.AUDIO;
@@ -154,62 +163,62 @@ export class LivekitSession implements Session {
     const { publishers, kinds, layer } = this.#shared.subscription;
     for (const { sid, state, identity, tracks } of participants) {
       if (state === State.DISCONNECTED || tracks.length === 0) this.#publishers.delete(sid);
-      else if (sid !== this.#own?.sid) this.#publishers.set(sid, { identity, tracks });
+      else if (sid !== this.#localParticipant?.sid) this.#publishers.set(sid, { identity, tracks });
     }
     this.#namePublishers();
     const isWanted = ({ type }: TrackInfo): boolean => kinds.includes(type === TrackType.AUDIO ? 'audio' : 'video');
     const wanted = this.#publishers
       .choose(publishers, ({ tracks }) => tracks.some(isWanted), this.#stage.rng)
       .flatMap(({ tracks }) => tracks.filter(isWanted));
-    const news = wanted.filter(({ sid }) => !this.#subscribed.has(sid));
+    const added = wanted.filter(({ sid }) => !this.#subscribed.has(sid));
     this.#subscribed = new Set(wanted.map(({ sid }) => sid));
-    const owed = news.filter(({ muted }) => !muted).map(({ sid }) => sid);
-    this.#unoffered = new Set([...this.#unoffered, ...owed].filter((sid) => this.#subscribed.has(sid)));
-    if (news.length === 0) return;
-    if (owed.length > 0) this.#stage.expectMedia();
-    this.#stage.expectOffer(() => owed.filter((sid) => this.#unoffered.has(sid)));
-    this.#send({ case: 'subscription', value: { trackSids: news.map(({ sid }) => sid), subscribe: true } });
-    const trackSids = news.filter(({ type }) => type === TrackType.VIDEO).map(({ sid }) => sid);
+    const expected = added.filter(({ muted }) => !muted).map(({ sid }) => sid);
+    this.#unoffered = new Set([...this.#unoffered, ...expected].filter((sid) => this.#subscribed.has(sid)));
+    if (added.length === 0) return;
+    if (expected.length > 0) this.#stage.expectMedia();
+    this.#stage.expectOffer(() => expected.filter((sid) => this.#unoffered.has(sid)));
+    this.#send({ case: 'subscription', value: { trackSids: added.map(({ sid }) => sid), subscribe: true } });
+    const trackSids = added.filter(({ type }) => type === TrackType.VIDEO).map(({ sid }) => sid);
     if (layer !== undefined && trackSids.length > 0) this.#send({ case: 'trackSetting', value: { trackSids, quality: layer } });
   }
 
   #namePublishers(): void {
-    const peer = this.#sides.get(this.#shared.protocol.SignalTarget.SUBSCRIBER)?.peer;
+    const peer = this.#peerStates.get(this.#shared.protocol.SignalTarget.SUBSCRIBER)?.peer;
     for (const { mid, sid, trackSid } of this.#lines) {
       const publisher = this.#publishers.get(sid);
-      const isOwed = publisher !== undefined && !publisher.tracks.some((track) => track.sid === trackSid && track.muted);
-      peer?.namePublisher(mid, isOwed ? publisher.identity : null);
+      const isExpected = publisher !== undefined && !publisher.tracks.some((track) => track.sid === trackSid && track.muted);
+      peer?.setPublisher(mid, isExpected ? publisher.identity : null);
     }
   }
 
   async #answer({ sdp: offer, id }: SessionDescription): Promise<void> {
-    const { peer, trickle } = this.#side(this.#shared.protocol.SignalTarget.SUBSCRIBER);
+    const { peer, trickle } = this.#peerState(this.#shared.protocol.SignalTarget.SUBSCRIBER);
     this.#lines = participantsIn(offer);
     for (const sid of this.#unoffered) if (offer.includes(sid)) this.#unoffered.delete(sid);
     this.#namePublishers();
-    this.#send({ case: 'answer', value: { type: 'answer', sdp: await described(peer.answer(offer)), id } });
+    this.#send({ case: 'answer', value: { type: 'answer', sdp: await requireDescription(peer.answer(offer)), id } });
     trickle.release();
   }
 
   #addCandidate({ target, candidateInit }: TrickleRequest): void {
-    const line = lookUp(parseJson(candidateInit), ['candidate']);
-    if (typeof line === 'string' && target in this.#shared.protocol.SignalTarget) this.#side(target).peer.addCandidate(line);
+    const line = getAtJsonPath(parseJson(candidateInit), ['candidate']);
+    if (typeof line === 'string' && target in this.#shared.protocol.SignalTarget) this.#peerState(target).peer.addCandidate(line);
   }
 
   /** Dynacast: pauses simulcast layers that have no subscribers. */
   #pauseLayers({ subscribedCodecs, subscribedQualities }: SubscribedQualityUpdate): void {
     const { protocol, sends } = this.#shared;
-    const peer = this.#sides.get(protocol.SignalTarget.PUBLISHER)?.peer;
+    const peer = this.#peerStates.get(protocol.SignalTarget.PUBLISHER)?.peer;
     if (sends.video?.layers.length === 1) return;
     for (const { quality, enabled } of subscribedCodecs[0]?.qualities ?? subscribedQualities) peer?.setLayerWanted(quality, enabled);
   }
 
-  #side(target: SignalTarget): Side {
-    const known = this.#sides.get(target);
+  #peerState(target: SignalTarget): PeerState {
+    const known = this.#peerStates.get(target);
     if (known !== undefined) return known;
     const { protocol, data, isTrickling } = this.#shared;
     const isSending = target === protocol.SignalTarget.PUBLISHER;
-    const trickle = new Trickle((candidates) => {
+    const trickle = new TrickleBuffer((candidates) => {
       for (const { line, mid } of candidates) {
         if (line !== null)
           this.#send({
@@ -225,10 +234,10 @@ export class LivekitSession implements Session {
       iceServers: this.#iceServers,
       onCandidate: isTrickling ? trickle.add : undefined,
       channels: isSending ? own : [],
-      envelope: envelopeOf(protocol),
+      envelope: livekitEnvelopeOf(protocol),
     });
     const side = { peer, trickle };
-    this.#sides.set(target, side);
+    this.#peerStates.set(target, side);
     return side;
   }
 }
